@@ -41,12 +41,12 @@ import type { QueueLimits } from "./reconcile/queue-limits.ts";
 import { ServiceEvents } from "./reconcile/service-events.ts";
 import { type RestoredRecords, restoreAllRecords } from "./restore/restore-records.ts";
 import { readRestoredMember } from "./restore/restored-member.ts";
-import { maySelect } from "./service-import/service-view.ts";
 import { ClusterSetIps } from "./service-import/clusterset-ip-lookup.ts";
 import { derivedKey } from "./service-import/derived-service.ts";
 import { findDrainedInUse } from "./service-import/drained-in-use.ts";
 import { FailoverPolicyIndex } from "./service-import/failover-policy-index.ts";
 import { familiesOfImport } from "./service-import/import-object.ts";
+import { maySelect } from "./service-import/service-view.ts";
 
 export interface KubernetesOptions
   extends OptionalObjects,

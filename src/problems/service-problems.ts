@@ -40,14 +40,15 @@ export function importProblems(facts: ImportFacts): readonly Problem[] {
 }
 
 function inClusterProblems(facts: ImportFacts): readonly Problem[] {
-  const { imported, refusal } = facts;
+  const { imported, refusal, waitingPrimary } = facts;
   const object = imported.service;
   if (!imported.namespaceExists) {
     const message =
       "The namespace does not exist here, so the service is not imported; create it to import it";
     return [problemOf("NamespaceMissing", object, message)];
   }
-  if (refusal !== undefined) return [problemOf("ImportRefused", object, unwrittenText(facts)!)];
+  if (refusal !== undefined || waitingPrimary !== undefined)
+    return [problemOf("ImportRefused", object, unwrittenText(facts)!)];
   const { problem } = imported;
   if (problem !== undefined) return [problemOf(problem.reason, object, problem.message)];
   const shortage = findShortage(imported);

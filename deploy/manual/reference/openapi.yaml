@@ -616,6 +616,7 @@ components:
                   primary: {type: string}
             stored: {type: boolean, description: Whether the term survives a restart.}
             applied: {type: boolean, description: Whether the EndpointSlices lead only to the planned endpoints.}
+            waitsForLocalPods: {type: boolean, description: Present while the primary is only the reserve because a selector keeps local pods in use.}
             refusal: {type: string, description: The error with which the API server refuses an object of the import.}
             claims:
               type: array

@@ -1,4 +1,5 @@
 /** Judges what the daemons report after `promote` has written its term. */
+import { waitingPrimaryText } from "../../problems/unwritten-text.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
 import type { Health } from "../common/health.ts";
 import { hasContact, type PromotionPlan, type Site } from "./promotion-plan.ts";
@@ -41,7 +42,11 @@ export function judgeConfirmation(
   if (terms.loss !== undefined) return pending(`its clients cannot use ${to}: see explain`);
   if (!terms.stored) return pending(`term ${terms.term} is not stored in its ClusterSetMember`);
   if (!terms.applied) {
-    const unapplied = pending("its EndpointSlices still lead to other endpoints");
+    const unapplied = pending(
+      terms.waitsForLocalPods
+        ? `its ${waitingPrimaryText(holder.id)}`
+        : "its EndpointSlices still lead to other endpoints",
+    );
     // The daemon repeats a refused write only after 30 s, and clients may use two databases until then: report it at once.
     return terms.refusal === undefined
       ? unapplied

@@ -1,11 +1,11 @@
 import { isServiceName, type ServiceName } from "../../model/names.ts";
+import type { Clock } from "../../runtime/clock.ts";
 import type { Informers } from "../informer/informers.ts";
 import type { ServiceImportObject, ServiceObject } from "../objects/types.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import { ServiceRecords } from "./service-records.ts";
 import { addressesOfAllFamilies, isOurs } from "./derived-object.ts";
 import { derivedKey, importOf } from "./derived-service.ts";
 import { ipsOfImport } from "./import-object.ts";
+import { ServiceRecords } from "./service-records.ts";
 
 /** Looks up ClusterSet IPs. They are the ClusterIPs of the derived Service, which the daemon creates for each ServiceImport. */
 export class ClusterSetIps {

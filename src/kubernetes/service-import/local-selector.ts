@@ -47,7 +47,12 @@ export class LocalSelector {
   readonly #differingSinceMs = new Map<ServiceName, ReadonlyMap<string, number>>();
   readonly #suspensions = new Map<ServiceName, { readonly untilMs: number; readonly reason: string }>();
 
-  constructor(context: ControllerContext, derived: DerivedServices, returning: ReturningEndpoints, queue: WorkQueue) {
+  constructor(
+    context: ControllerContext,
+    derived: DerivedServices,
+    returning: ReturningEndpoints,
+    queue: WorkQueue,
+  ) {
     this.#derived = derived;
     this.#context = context;
     this.#queue = queue;
@@ -85,7 +90,8 @@ export class LocalSelector {
       this.#whySuspended(service);
     if (reason !== undefined) return withReason(desired, reason);
     // Built-in slices would list a returning endpoint while it has to be absent from all slices.
-    const mayBegin = (): boolean => !this.#returning.isReturning(imported, local.imported) && exportsSelectedPods(imported, slices);
+    const mayBegin = (): boolean =>
+      !this.#returning.isReturning(imported, local.imported) && exportsSelectedPods(imported, slices);
     if (!isInUse && !mayBegin()) return desired;
     const label = this.#nextHandoverStep(service, handover, local);
     const labels = label === undefined ? desired.labels : { ...desired.labels, [OWN_ENDPOINTS_LABEL]: label };
@@ -134,7 +140,11 @@ export class LocalSelector {
   }
 
   /** Returns the next value of {@link OWN_ENDPOINTS_LABEL}; undefined while kube-proxy reads the imported slices. */
-  #nextHandoverStep(service: ServiceName, confirmed: string | undefined, local: LocalSlices): string | undefined {
+  #nextHandoverStep(
+    service: ServiceName,
+    confirmed: string | undefined,
+    local: LocalSlices,
+  ): string | undefined {
     if (confirmed !== "moving") this.#pauses.forget(service);
     const own = stateOfImported(local);
     if (own === "read" || local.builtIn.length === 0) return undefined;

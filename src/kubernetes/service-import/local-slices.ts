@@ -61,5 +61,7 @@ function readBuiltIn({ informers, writer }: ApiContext, { confirmed }: ServiceVi
   if (!confirmed?.isManaged) return [];
   return informers.sliceIndex
     .ofService(keyOf(confirmed.meta))
-    .filter((slice) => isBuiltIn(slice) && writer.cacheHasOwnWrites(ENDPOINT_SLICES, keyOf(slice.meta), slice.meta));
+    .filter(
+      (slice) => isBuiltIn(slice) && writer.cacheHasOwnWrites(ENDPOINT_SLICES, keyOf(slice.meta), slice.meta),
+    );
 }

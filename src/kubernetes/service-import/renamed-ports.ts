@@ -19,7 +19,8 @@ export function withOtherNames(plan: SlicePlan, names: OtherNames): SlicePlan {
   if (names.size === 0) return plan;
   const byName = new Map(plan.ports.map((port) => [port.name, port]));
   for (const port of plan.ports)
-    for (const name of names.get(`${port.protocol}/${port.name}`) ?? []) byName.getOrInsert(name, { ...port, name });
+    for (const name of names.get(`${port.protocol}/${port.name}`) ?? [])
+      byName.getOrInsert(name, { ...port, name });
   if (byName.size === plan.ports.length) return plan;
   return { ...plan, ports: [...byName.values()], originPorts: plan.originPorts ?? plan.ports };
 }

@@ -7,6 +7,7 @@ import {
   parseServiceName,
   type ServiceName,
 } from "../../model/names.ts";
+import { OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
 import { type DesiredService, desiredService } from "../../resolve/outputs/desired-import-and-service.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { Pauses } from "../endpoint-slice/endpoint-moves.ts";
@@ -26,18 +27,17 @@ import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { DONE, ReconcileOutcome, type ReconcileResult } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import type { ClusterSetIps } from "./clusterset-ip-lookup.ts";
-import { OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
-import { readLocalSlices, removeBuiltInSlices } from "./local-slices.ts";
-import { findWaitingPrimary } from "./waiting-primary.ts";
 import { DerivedServices, importOf, isDerivedName } from "./derived-service.ts";
 import { ForeignDeletions } from "./foreign-deletions.ts";
 import { type ImportError, ImportErrors, nameConflict, refusedWrite } from "./import-errors.ts";
 import { ipsOfImport } from "./import-object.ts";
 import { ImportSlices, type SliceParent } from "./import-slices.ts";
 import { LocalSelector } from "./local-selector.ts";
+import { readLocalSlices, removeBuiltInSlices } from "./local-slices.ts";
 import { otherNames } from "./renamed-ports.ts";
 import { type ImportRun, ServiceImportWriter } from "./service-import-writer.ts";
 import { SliceCheck } from "./slice-check.ts";
+import { findWaitingPrimary } from "./waiting-primary.ts";
 
 interface ImportResult {
   /** The ServiceImport as the API server has it; undefined if it does not exist, or has to be written later. */

@@ -47,7 +47,12 @@ export class ServiceWriteQueue implements Disposable {
   readonly #provisional = new Map<string, ProvisionalView>();
   readonly #rechecks: Timers<string>;
 
-  constructor(context: ControllerContext, records: ServiceRecords, writer: ServiceWriter, imports: WorkQueue) {
+  constructor(
+    context: ControllerContext,
+    records: ServiceRecords,
+    writer: ServiceWriter,
+    imports: WorkQueue,
+  ) {
     this.#records = records;
     this.#rechecks = new Timers(context.clock, (keys) => this.#recheck(keys), "now");
     this.#context = context;
@@ -79,7 +84,12 @@ export class ServiceWriteQueue implements Disposable {
       this.cancel(key);
       return;
     }
-    const pending = this.#pending.getOrInsert(key, { service, priority, hasFailed: false, refusal: undefined });
+    const pending = this.#pending.getOrInsert(key, {
+      service,
+      priority,
+      hasFailed: false,
+      refusal: undefined,
+    });
     if (!isDeepStrictEqual(view.goal, goal)) this.#records.setGoal(key, goal);
     else if (pending.hasFailed || moreUrgent(pending.priority, priority) === pending.priority) return;
     pending.priority = priority;

@@ -99,11 +99,16 @@ export class ServiceWriter {
   }
 
   /** Records a request as in flight, and then its result. */
-  async #track({ key, goal }: Attempt, replaced: ServiceObject | undefined, request: Promise<WriteResult>): Promise<WriteResult> {
+  async #track(
+    { key, goal }: Attempt,
+    replaced: ServiceObject | undefined,
+    request: Promise<WriteResult>,
+  ): Promise<WriteResult> {
     this.#records.setSent(key, goal);
     try {
       const result = await request;
-      if (result.kind === "unavailable") this.#records.recordUnanswered(key, goal, replaced?.meta.resourceVersion);
+      if (result.kind === "unavailable")
+        this.#records.recordUnanswered(key, goal, replaced?.meta.resourceVersion);
       if (result.kind !== "written") return result;
       const stored = this.#decode(result.object);
       if (stored !== undefined) this.#records.recordStored(key, stored);
@@ -141,7 +146,11 @@ export class ServiceWriter {
   }
 
   /** Writes a Service. Fields that the API server refuses are left out if the Service works without them. */
-  async #writeAccepted(attempt: Attempt<UsedGoal>, observed: ServiceObject | undefined, clusterIps: readonly string[]): Promise<WriteResult | undefined> {
+  async #writeAccepted(
+    attempt: Attempt<UsedGoal>,
+    observed: ServiceObject | undefined,
+    clusterIps: readonly string[],
+  ): Promise<WriteResult | undefined> {
     const { service, goal, outcome, signal } = attempt;
     const { desired, addedFamily } = goal;
     const { trafficDistribution } = desired;

@@ -28,7 +28,9 @@ export function findWaitingPrimary(
   const primary = clusters.find(({ cluster }) => cluster === primaryOf(terms?.followed));
   if (type === "Headless" || primary === undefined || primary.own || terms?.loss) return undefined;
   // A selector that is still in flight would put the pods of the imported slices back into use.
-  const slices = maySelect(view) ? [...builtIn, ...imported.filter(({ meta }) => isRead(meta.labels))] : builtIn;
+  const slices = maySelect(view)
+    ? [...builtIn, ...imported.filter(({ meta }) => isRead(meta.labels))]
+    : builtIn;
   const listed = new Set(
     slices.flatMap((slice) => [...reachedIn(slice)].flatMap(([key, isReady]) => (isReady ? key : []))),
   );

@@ -24,6 +24,8 @@ export interface TermProgress {
   readonly stored: boolean;
   /** Whether the EndpointSlices of the import and of its attached Services lead only to the planned endpoints. */
   readonly applied: boolean;
+  /** The primary is only the reserve, because the derived Service still selects working local pods. */
+  readonly waitsForLocalPods?: true;
   /** The error with which the API server refuses an object of the import. */
   readonly refusal?: string;
 }

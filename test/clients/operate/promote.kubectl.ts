@@ -275,8 +275,9 @@ test("drain, status, explain and a first promotion report a refused write that k
     await expectCommand(
       `promote shop/cart --to west --force ${CONTEXTS}`,
       1,
-      /! east: not confirmed: .*not now/,
+      /! east: not confirmed: .*west is only their reserve.*not now/,
     );
+    await expectCommand("status --context east", 2, /west\s+is\s+only\s+their\s+reserve/);
   }
   await kubectl.ok("--context east -n shop delete failoverpolicy local");
   await awaitCommand(`promote shop/cart --to east ${CONTEXTS}`, 0);

@@ -242,7 +242,9 @@ export class FailoverCluster {
   /** Whether the daemon waits before it tries the selector again. A restart ends that wait. */
   isSelectorSuspended(service: ServiceName): boolean {
     const { annotations } = fields(this.derivedOf(service)?.metadata);
-    return /differed from the export|refused the write/.test(text(fields(annotations)[NO_SELECTOR_ANNOTATION]));
+    return /differed from the export|refused the write/.test(
+      text(fields(annotations)[NO_SELECTOR_ANNOTATION]),
+    );
   }
 
   /** The ready backends in the slices that a data plane reads, as `<address>:<port>/<protocol>`. */

@@ -44,8 +44,12 @@ export class SlowApi {
     const { result, afterMs } = /\/services(\/|$)/.test(request.path) ? this.nextFate() : PROMPT;
     const refusal = status(500, "InternalError", 'failed calling webhook "policy.example.com": timeout');
     // The server finishes the write even if the daemon has stopped.
-    const response = this.#clock.sleep(afterMs).then(() => (result === "fails" ? refusal : client.request(request)));
+    const response = this.#clock
+      .sleep(afterMs)
+      .then(() => (result === "fails" ? refusal : client.request(request)));
     await this.#clock.sleep(result === "late" ? afterMs / 3 : afterMs, request.signal);
-    return result === "late" || request.signal?.aborted ? status(504, "Timeout", "request timed out") : response;
+    return result === "late" || request.signal?.aborted
+      ? status(504, "Timeout", "request timed out")
+      : response;
   }
 }

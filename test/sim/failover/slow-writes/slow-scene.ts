@@ -50,7 +50,10 @@ export class SlowScene extends Scene {
 
   replacePods(length = 4): void {
     const prefix = `10.1.${this.#generation++}`;
-    this.setOwnPods(CART, Array.from({ length }, (_, at) => makeEndpoint(`${prefix}.${at + 1}`, { node: `node-${at}` })));
+    this.setOwnPods(
+      CART,
+      Array.from({ length }, (_, at) => makeEndpoint(`${prefix}.${at + 1}`, { node: `node-${at}` })),
+    );
   }
 
   setDrained(isDrained: boolean): void {

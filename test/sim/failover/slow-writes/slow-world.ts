@@ -114,18 +114,31 @@ export class SlowWorld implements AsyncDisposable {
     // On these data planes, a reserve may need the daemon.
     const hasReserve = dataPlane !== "kube-router" && dataPlane !== "ovn-kubernetes";
     this.#expect("the port has an endpoint", reached.length > 0, hasReserve ? 0 : REACTION_MS);
-    this.#expect("each local address has a pod", local.every((address) => localPods.includes(address)));
+    this.#expect(
+      "each local address has a pod",
+      local.every((address) => localPods.includes(address)),
+    );
     const isWaiting = isPromoted && local.length > 0;
     this.#expect("clients reach one database", !(isWaiting && reached.includes(WEST_POD)));
-    this.#expect("clients reach each chosen pod", isWaiting || chosen.every((each) => reached.includes(each)));
+    this.#expect(
+      "clients reach each chosen pod",
+      isWaiting || chosen.every((each) => reached.includes(each)),
+    );
     const isDrained = imported.clusters.some(({ eligibility }) => eligibility?.kind === "draining");
     const isReportedDone = isPromoted
       ? daemon!.kubernetes.termProgress(imported).applied
       : isDrained && daemon!.kubernetes.importFacts(imported).drainedInUse === undefined;
-    this.#expect("a drain or promotion that is reported as done is done", !isReportedDone || local.length === 0);
+    this.#expect(
+      "a drain or promotion that is reported as done is done",
+      !isReportedDone || local.length === 0,
+    );
     if (dataPlane !== "cilium") return;
     const lacksPod = cluster.missingInCilium(CART).some((backend) => chosen.includes(backend.split(":")[0]!));
-    this.#expect("Cilium lacks no chosen pod for longer than one write", !lacksPod, SLOWEST_WRITE_MS + REACTION_MS);
+    this.#expect(
+      "Cilium lacks no chosen pod for longer than one write",
+      !lacksPod,
+      SLOWEST_WRITE_MS + REACTION_MS,
+    );
   }
 
   #expect(rule: string, holds: boolean, graceMs = REACTION_MS): void {

@@ -25,7 +25,9 @@ async function begin(fate: WriteFate, dataPlane?: DataPlane): Promise<SlowScene>
 function recordTraffic(scene: SlowScene): readonly string[] {
   const seen: string[] = [];
   const record = (): void => {
-    const clusters = [...new Set(scene.reached.map((address) => (address === WEST_POD ? WEST : EAST)))].join();
+    const clusters = [
+      ...new Set(scene.reached.map((address) => (address === WEST_POD ? WEST : EAST))),
+    ].join();
     if (seen.at(-1) !== clusters) seen.push(clusters);
   };
   record();
@@ -48,12 +50,16 @@ test("Cilium has the local pods of 40 services after a short drain with slow wri
   await scene.passTime(5_000);
   scene.setDrained(false);
   await scene.passTime(60_000);
-  assert.deepEqual(services.flatMap((each) => scene.cluster.missingInCilium(each)), []);
+  assert.deepEqual(
+    services.flatMap((each) => scene.cluster.missingInCilium(each)),
+    [],
+  );
 });
 
 for (const [change, apply] of Object.entries({
   "a drain": (scene: SlowScene, isOn: boolean) => scene.setDrained(isOn),
-  "a node failure": (scene: SlowScene, isOn: boolean) => scene.setDownNodes(EAST, new Set(isOn ? ["node-0"] : [])),
+  "a node failure": (scene: SlowScene, isOn: boolean) =>
+    scene.setDownNodes(EAST, new Set(isOn ? ["node-0"] : [])),
 }))
   test(`Cilium keeps the local pods if ${change} ends while a webhook hangs`, async () => {
     await using scene = await begin(HANGING, "cilium");
@@ -86,8 +92,14 @@ for (const fate of [SLOW, LATE]) {
     const { kubernetes } = scene.daemon!;
     scene.setPromoted(true);
     await scene.passTime(2_000);
-    assert.match(importProblems(kubernetes.importFacts(scene.imported))[0]!.message, /west is only their reserve/);
-    assert.partialDeepStrictEqual(kubernetes.termProgress(scene.imported), { applied: false, waitsForLocalPods: true });
+    assert.match(
+      importProblems(kubernetes.importFacts(scene.imported))[0]!.message,
+      /west is only their reserve/,
+    );
+    assert.partialDeepStrictEqual(kubernetes.termProgress(scene.imported), {
+      applied: false,
+      waitsForLocalPods: true,
+    });
     await scene.passTime(10_000);
     assert.deepEqual(traffic, [EAST, WEST]);
     assert.equal(kubernetes.termProgress(scene.imported).applied, true);
