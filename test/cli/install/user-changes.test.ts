@@ -101,3 +101,14 @@ test("keepUserChanges gives the pods of a release without a record what the new 
   assert.deepEqual(keepUserChanges(next!, live).object.spec, next!.spec);
   assert.deepEqual(keepUserChanges({ ...next!, kind: "Service" }, live).object.spec, live!.spec);
 });
+
+test("keepUserChanges keeps an annotation of the pods that the user has set before it had a default", () => {
+  const specWith = (annotations?: object) => ({ template: { metadata: { annotations } } });
+  const object = { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "causeway" } };
+  const installed = keepUserChanges({ ...object, spec: specWith() }, undefined).object;
+  const merged = keepUserChanges(
+    { ...object, spec: specWith({ a: "default", b: "default" }) },
+    { ...installed, spec: specWith({ a: "mine" }) },
+  );
+  assert.deepEqual(merged.object.spec, specWith({ a: "mine", b: "default" }));
+});
