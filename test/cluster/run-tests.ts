@@ -117,7 +117,10 @@ export function planRuns(options: Options): readonly (readonly [Round, Options])
     if (!round.isBare) return [[round, { ...options, files }]];
     return Array.from({ length: options.times }, () => files)
       .flat()
-      .map((file) => [round, { ...options, files: [file], times: 1 }]);
+      .map((file) => [
+        { ...round, isForPools: basename(file) === "pools.bare.ts" },
+        { ...options, files: [file], times: 1 },
+      ]);
   });
 }
 

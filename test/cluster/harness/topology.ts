@@ -35,6 +35,8 @@ export interface TopologyOptions {
   readonly reverse: boolean;
   /** Whether the clusters are those of {@link PLACES_FOR_FAILURES}. */
   readonly isForFailures?: boolean;
+  /** Whether the clusters are those of {@link PLACES_FOR_POOLS}. */
+  readonly isForPools?: boolean;
   /** Whether the clusters have the same ranges, and each its own network: see sites.ts. Only `clusterCount` then has an effect. */
   readonly hasSites?: boolean;
 }
@@ -62,6 +64,11 @@ const PLACES_FOR_FAILURES: readonly Place[] = [
   { id: "north.us", region: "us", zones: ["us-a", "us-b"] },
 ];
 
+/** East has a node for each mode of kube-proxy with the node agent, and one without it. */
+const PLACES_FOR_POOLS = PLACES_FOR_FAILURES.map(
+  (place): Place => ({ ...place, zones: place.zones.slice(0, 3) }),
+);
+
 /** Prefix lengths of the network that connects all nodes of all clusters. */
 export const NODE_PREFIX = { IPv4: 16, IPv6: 64 } as const;
 /** Address of the bridge in that network. The registry and the name server of real nodes listen there. */
@@ -74,7 +81,8 @@ export const UPSTREAM_ADDRESS = "172.30.0.1";
 export function planClusters(options: TopologyOptions): readonly ClusterPlan[] {
   const { clusterCount, families, otherFamilies = families, reverse } = options;
   if (options.hasSites) return SITES.slice(0, clusterCount).map(planSite);
-  const places = options.isForFailures ? PLACES_FOR_FAILURES : PLACES;
+  const places =
+    (options.isForFailures && PLACES_FOR_FAILURES) || (options.isForPools && PLACES_FOR_POOLS) || PLACES;
   const numbered = places.slice(0, clusterCount).map((place, at) => ({ place, number: at + 1 }));
   const ordered = reverse ? numbered.toReversed() : numbered;
   return ordered.map(({ place, number }, at) => {

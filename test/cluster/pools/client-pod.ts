@@ -15,7 +15,13 @@ import { SOURCES } from "./installed-programs.ts";
 import { Results } from "./results.ts";
 import { PAGE, SERVICES } from "./servers.ts";
 
+/** This node has no agent. */
 export const CLIENT_NODE = east.facts.nodes[1]!;
+/** The nodes with the agent, by the mode of their kube-proxy. */
+export const AGENT_NODES = {
+  "agent, iptables": east.facts.nodes[0]!,
+  "agent, nftables": east.facts.nodes[2]!,
+};
 export const SYSCTLS_PATCH = commandsOf(PAGE, "## Programs that you cannot change");
 
 const COMMANDS = {
@@ -57,8 +63,8 @@ export function clientsOf(...kinds: readonly Kind[]): readonly Client[] {
   return (Object.keys(CLIENTS) as Client[]).filter((client) => kinds.includes(CLIENTS[client][0]));
 }
 
-/** With `sysctls`, clients and servers have their defaults. With `client recipe`, only the servers have. */
-export type Settings = "defaults" | "recipe" | "client recipe" | "sysctls";
+/** With `sysctls` or the agent, clients and servers have their defaults. With `client recipe`, only the servers have. */
+export type Settings = "defaults" | "recipe" | "client recipe" | "sysctls" | keyof typeof AGENT_NODES;
 
 let xdsBootstrap: Promise<string> | undefined;
 
@@ -98,7 +104,8 @@ export class ClientPod implements AsyncDisposable {
       ([program, names]) => `${COMMANDS[program]} ${names.join(" ")} &`,
     );
     const script = [...commands, "wait"].join("\n");
-    const podSpec = { nodeName: CLIENT_NODE.name, terminationGracePeriodSeconds: 0 };
+    const node = new Map(Object.entries(AGENT_NODES)).get(settings) ?? CLIENT_NODE;
+    const podSpec = { nodeName: node.name, terminationGracePeriodSeconds: 0 };
     await apply(east, [deploymentOf({ name, replicas: 0, script, variables, podSpec })]);
     if (settings === "sysctls") await shell.run(SYSCTLS_PATCH.replace("checkout", name), east);
     await east.api.merge(resourcePath("deployments", SHOP, name), { spec: { replicas: 1 } });

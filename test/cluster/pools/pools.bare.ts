@@ -1,25 +1,31 @@
-/** Real clients with open connections, with their defaults and with the recipes of deploy/manual/guide/clients.md. */
+/** Real clients with open connections, with their defaults, and with the node agent and the recipes of deploy/manual/guide/clients.md. */
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { before, beforeEach, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { commandsOf } from "../../clients/documents.ts";
+import { setCordon } from "../failures/staged/daemon-pods.ts";
 import { createNamespace, until } from "../failures/staged/pods.ts";
-import { seconds } from "../failures/staged/results.ts";
 import { cutPower, east, ON_REAL_NODES, SHOP, shell, west } from "../kubelet/shop.ts";
-import { losePackets, unplug } from "../support/packets.ts";
+import { losePackets, outageRules, unplug } from "../support/packets.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
+import { installAgent, removeAgent } from "./agent.ts";
+import { addHarmlessScenes } from "./agent-harmless.ts";
+import { addPowerLossScenes } from "./agent-power-loss.ts";
+import { BUSY_MS, reportBusyClient } from "./busy-client.ts";
 import { type Client, ClientPod, clientsOf } from "./client-pod.ts";
 import { prepareHostPods, SHARED } from "./host-pods.ts";
 import { Measurement } from "./measurement.ts";
-import { hasFailed, isStream, type Result, STEADY_MS } from "./results.ts";
+import { isStream, type Result, STEADY_MS } from "./results.ts";
 import {
   breakServers,
+  DNS_CACHE_MS,
   deployServers,
   installWithXds,
   PAGE,
   promote,
   raiseTerm,
+  returnToWest,
   untilServedBy,
   untilSettled,
 } from "./servers.ts";
@@ -31,10 +37,6 @@ const POWER_LOSS_LIMIT_MS = 20_000;
 const AGED_MS = { earliest: 27_000, latest: 44_000 };
 /** Linux gives up on a silent connection after about 16 minutes. */
 const LONG_LOSS_MS = 17 * MINUTE_MS;
-/** An entry of connection tracking for an unanswered handshake lasts two minutes. */
-const BUSY_MS = 150_000;
-/** After this time, CoreDNS has no older answer for a headless name. A pool that starts with one would stay with those pods. */
-const DNS_CACHE_MS = 10_000;
 
 /** The clients of a ClusterSet IP, and those of xDS. */
 const POOLS = clientsOf("requests", "stream");
@@ -57,14 +59,6 @@ function lossesOf({ results, settings }: ClientPod, client: Client, sinceMs: num
   const isAged = ({ outcome, endMs }: Result, at: number): boolean =>
     outcome.includes("max_age") || endMs - openedMs >= (at + 1) * AGED_MS.earliest;
   return results.failures(client).filter((end, at) => end.endMs >= sinceMs && !isAged(end, at));
-}
-
-/** Rules for an outage of two whole seconds. The kernel ends it, so a busy machine does not make it longer. */
-function outageRules(startMs: number): readonly string[] {
-  const [first, last] = [startMs, startMs + 1_000].map((ms) => new Date(ms).toISOString().slice(0, 19));
-  return ["PREROUTING -i", "POSTROUTING -o"].map(
-    (chain) => `${chain} eth0 -t mangle -m time --datestart ${first} --datestop ${last}`,
-  );
 }
 
 /** Asserts that no client loses anything with the recipe or the sysctls. */
@@ -99,20 +93,6 @@ function assertBackFromPowerLoss(clients: Measurement, sinceMs: number): void {
   clients.assertMoved("sysctls", HELPED_BY_SYSCTLS, east, sinceMs, POWER_LOSS_LIMIT_MS);
 }
 
-/** Prints the connections that old entries of connection tracking have sent to west after the failover. */
-function printBusyClient({ results }: ClientPod, sinceMs: number): void {
-  const all = results.of("busy", sinceMs);
-  const movedMs =
-    all.find(({ outcome }) => outcome === east.id)?.startMs ?? assert.fail("the busy client stays");
-  const later = all.filter(({ startMs }) => startMs > movedMs);
-  const lost = later.filter(hasFailed);
-  const last = lost.length === 0 ? "" : `, the last after ${seconds(lost.at(-1)!.startMs - sinceMs)} s`;
-  console.log(
-    `200 new connections per second: ${all.filter(hasFailed).length - lost.length} are lost until the failover after ` +
-      `${seconds(movedMs - sinceMs)} s, and then ${lost.length} of ${later.length}${last}`,
-  );
-}
-
 async function observeQuietStreams(): Promise<void> {
   const names: readonly Client[] = [...clientsOf("quiet stream"), "go-http2", "grpc-go", "grpc-js", "grpcio"];
   await using clients = await Measurement.start({
@@ -135,7 +115,9 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
   before(async () => {
     await prepareHostPods();
     await allowSysctls();
+    await setCordon(west, west.facts.nodes.slice(1), true); // Only one scene uses its second node.
     await installWithXds();
+    await installAgent();
     for (const cluster of [west, east]) {
       await createNamespace(cluster, SHOP);
       await deployServers(cluster);
@@ -143,11 +125,7 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     await until("the first promotion", () => promote(west));
   });
 
-  beforeEach(async () => {
-    await untilServedBy(west);
-    for (const cluster of [west, east]) await untilSettled(cluster);
-    await raiseTerm(west);
-  });
+  beforeEach(returnToWest);
 
   test("in network outages of 2 s, no recipe loses a request", async () => {
     const names = [...POOLS, ...clientsOf("quiet stream", "headless", "database")];
@@ -156,7 +134,10 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     const sinceMs = Date.now();
     // The outages meet the pings and the connection age at different times.
     const startsMs = [10, 19, 28, 37, 46].map((afterSeconds) => sinceMs + afterSeconds * 1_000);
-    await using _outages = await losePackets(west, startsMs.flatMap(outageRules));
+    await using _outages = await losePackets(
+      west,
+      startsMs.flatMap((startMs) => outageRules(startMs, 2)),
+    );
     await sleep(startsMs.at(-1)! + 2 * STEADY_MS - Date.now());
     const delayed = clients.pod("defaults").results.of("grpc-go", sinceMs);
     assert.ok(
@@ -320,6 +301,10 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     });
   }
 
+  addPowerLossScenes();
+  addHarmlessScenes();
+  test("the agent leaves nothing on the nodes when it is turned off", removeAgent);
+
   test("power loss 5 lasts until default clients are back, and quiet streams to the standby lose nothing", async () => {
     await using defaults = await Measurement.start({ defaults: ALL });
     await using early = new AsyncDisposableStack();
@@ -334,7 +319,7 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     await clients.observeMove("Power loss 5", east, sinceMs, 30_000);
     await early.disposeAsync();
     await sleep(sinceMs + BUSY_MS - Date.now());
-    printBusyClient(busy, sinceMs);
+    reportBusyClient(busy, sinceMs);
     await whileBusy.disposeAsync();
     try {
       await observeQuietStreams();

@@ -16,6 +16,8 @@ export const PAGE = readManual("guide/clients");
 /** The names of the services, by the settings of their servers. Each also has a headless service. */
 export const SERVICES = { defaults: "cart", recipe: "cart-recipe" } as const;
 const REPLICAS = 2;
+/** After this time, CoreDNS has no older answer for a headless name. A pool that starts with one would stay with those pods. */
+export const DNS_CACHE_MS = 10_000;
 const PORTS = [8080, 8443, 9090].map((port) => ({ name: `port-${port}`, port }));
 /** Both databases accept writes, so nothing but Causeway and the operator keeps a client from the wrong one. */
 const POSTGRESQL = `install -d -o postgres /data
@@ -129,7 +131,14 @@ export async function untilServedBy(cluster: TestCluster): Promise<void> {
   for (const name of Object.values(SERVICES)) await untilInUse(cluster, name, REPLICAS);
 }
 
-function untilInUse({ id }: TestCluster, service: string, podCount: number): Promise<void> {
+/** Restores the state with which each scene begins. */
+export async function returnToWest(): Promise<void> {
+  await untilServedBy(west);
+  for (const cluster of [west, east]) await untilSettled(cluster);
+  await raiseTerm(west);
+}
+
+export function untilInUse({ id }: TestCluster, service: string, podCount: number): Promise<void> {
   const check = async (): Promise<void> => {
     const endpoints = endpointsOf(await east.importedSlices(SHOP, service, id));
     assert.equal(endpoints.filter(({ conditions }) => conditions?.ready).length, podCount);

@@ -1,0 +1,110 @@
+/** Default clients with the node agent, when the cluster of their servers loses power. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { allAddresses } from "../failures/staged/addresses.ts";
+import { seconds } from "../failures/staged/results.ts";
+import { east, west } from "../kubelet/shop.ts";
+import { startDelayQueue, unplug } from "../support/packets.ts";
+import { addRule } from "../truth/faults.ts";
+import { countResets, onAgentNodes, WITH_AGENT } from "./agent.ts";
+import { BUSY_MS, reportBusyClient } from "./busy-client.ts";
+import { type Client, clientsOf, type Settings } from "./client-pod.ts";
+import { Measurement } from "./measurement.ts";
+import { DNS_CACHE_MS, raiseTerm, returnToWest } from "./servers.ts";
+
+const RUNS = 5;
+const OBSERVED_MS = 45_000;
+const BY_CLUSTERSET_IP = clientsOf("requests", "no deadline", "database");
+const SENDERS = [...BY_CLUSTERSET_IP, ...clientsOf("headless")];
+
+interface Run {
+  readonly clients: Measurement;
+  readonly sinceMs: number;
+}
+
+export function addPowerLossScenes(): void {
+  test("with the agent, default clients that send are back within 20 s of a power loss", async () => {
+    const runs = await losePowerRepeatedly("Power loss");
+    assertBack(runs, BY_CLUSTERSET_IP, "medianMs", 20_000);
+    assertBack(runs, BY_CLUSTERSET_IP, "worstMs", 30_000);
+    assertBack(runs, clientsOf("headless"), "medianMs", 30_000);
+  });
+
+  test("with the agent and a round trip of 100 ms, they are back within 30 s", async () => {
+    await using undo = new AsyncDisposableStack();
+    const node = west.facts.nodes[0]!;
+    undo.use(await startDelayQueue(node, 100));
+    await addRule([node], `POSTROUTING -t mangle -d ${allAddresses(east)} -j NFQUEUE`, undo);
+    const runs = await losePowerRepeatedly("Power loss at 100 ms");
+    const calls = runs[0]!.clients.pod("defaults").results.of("grpc-go");
+    assert.ok(calls.every(({ startMs, endMs, outcome }) => outcome !== west.id || endMs - startMs >= 99));
+    assertBack(runs, SENDERS, "medianMs", 30_000);
+  });
+
+  test("with the agent, a busy client loses no connection later than 5 s after the failover", async () => {
+    await using clients = await Measurement.start({ defaults: ["busy"], ...onAgentNodes(["busy"]) });
+    await clients.untilAnsweredBy(west);
+    const sinceMs = Date.now();
+    await using _off = await unplug(west.facts.nodes);
+    await sleep(BUSY_MS);
+    reportBusyClient(clients.pod("defaults"), sinceMs);
+    const lastMs = Math.max(
+      ...WITH_AGENT.map((settings) => reportBusyClient(clients.pod(settings), sinceMs)),
+    );
+    assert.ok(lastMs <= 5_000, `the last loss is ${seconds(lastMs)} s after the failover`);
+    for (const settings of WITH_AGENT)
+      assert.ok(clients.pod(settings).results.of("busy", Date.now() - 5_000).length > 0, "the log has ended");
+  });
+}
+
+async function losePowerRepeatedly(title: string): Promise<readonly Run[]> {
+  const resets = await countResets();
+  // Streams, and clients without the agent, make a run last its whole time. So only the first run has them.
+  const all = [...SENDERS, ...clientsOf("stream")];
+  const runs = [await losePower(`${title}, run 1`, { defaults: all, ...onAgentNodes(all) })];
+  while (runs.length < RUNS)
+    runs.push(await losePower(`${title}, run ${runs.length + 1}`, onAgentNodes(SENDERS)));
+  runs.at(-1)!.clients.print(`${title}: median and worst seconds`, ({ settings }, client) => {
+    const { medianMs, worstMs } = timesOf(runs, settings, client);
+    return `${seconds(medianMs)}, ${seconds(worstMs)}`;
+  });
+  assert.equal(timesOf(runs.slice(0, 1), "defaults", "grpc-go").worstMs, Infinity, "the control has moved");
+  assert.ok((await countResets()) > resets, "the agents have logged no reset");
+  return runs;
+}
+
+async function losePower(title: string, pods: Partial<Record<Settings, readonly Client[]>>): Promise<Run> {
+  await returnToWest();
+  await sleep(DNS_CACHE_MS);
+  await using clients = await Measurement.start(pods);
+  await clients.untilAnsweredBy(west);
+  const sinceMs = Date.now();
+  await using _off = await unplug(west.facts.nodes);
+  await raiseTerm(east);
+  await clients.observeMove(title, east, sinceMs, OBSERVED_MS);
+  return { clients, sinceMs };
+}
+
+type Times = Readonly<Record<"medianMs" | "worstMs", number>>;
+
+function timesOf(runs: readonly Run[], settings: Settings, client: Client): Times {
+  const sorted = runs
+    .map(
+      ({ clients, sinceMs }) => clients.pod(settings).results.movedAfterMs(client, east, sinceMs) ?? Infinity,
+    )
+    .sort((a, b) => a - b);
+  return { medianMs: sorted[Math.floor(sorted.length / 2)]!, worstMs: sorted.at(-1)! };
+}
+
+function assertBack(
+  runs: readonly Run[],
+  clients: readonly Client[],
+  time: keyof Times,
+  limitMs: number,
+): void {
+  for (const settings of WITH_AGENT) {
+    const late = clients.filter((client) => timesOf(runs, settings, client)[time] > limitMs);
+    assert.deepEqual(late, [], `${settings}: ${time} of ${late.join(", ")} exceeds ${limitMs}`);
+  }
+}

@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { seconds } from "../failures/staged/results.ts";
+import { east } from "../kubelet/shop.ts";
+import type { ClientPod } from "./client-pod.ts";
+import { hasFailed } from "./results.ts";
+
+/** An entry of connection tracking for an unanswered handshake lasts two minutes. */
+export const BUSY_MS = 150_000;
+
+/**
+ * Prints the connections that old entries of connection tracking have sent to west after the failover.
+ * @returns the time from the failover to the start of the last lost connection
+ */
+export function reportBusyClient({ results, settings }: ClientPod, sinceMs: number): number {
+  const all = results.of("busy", sinceMs);
+  const movedMs =
+    all.find(({ outcome }) => outcome === east.id)?.startMs ?? assert.fail("the busy client stays");
+  const later = all.filter(({ startMs }) => startMs > movedMs);
+  const lost = later.filter(hasFailed);
+  const last = lost.length === 0 ? "" : `, the last after ${seconds(lost.at(-1)!.startMs - sinceMs)} s`;
+  console.log(
+    `${settings}, 200 new connections per second: ${all.filter(hasFailed).length - lost.length} are lost until the failover after ` +
+      `${seconds(movedMs - sinceMs)} s, and then ${lost.length} of ${later.length}${last}`,
+  );
+  return (lost.at(-1)?.startMs ?? movedMs) - movedMs;
+}
