@@ -30,6 +30,11 @@ const BENCHES: readonly {
     name: "scale",
     about: "memory with 10,000 imports and 150,000 endpoints, and time until half are imported",
   },
+  {
+    name: "host-cluster",
+    about: "CPU time of an event, memory and the Lease in clusters of 500 and 5,000 nodes",
+    isLong: true,
+  },
   { name: "health", about: "handshakes and CPU time of the health check with 150,000 endpoints" },
   {
     name: "health-memory",

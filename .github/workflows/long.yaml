@@ -43,6 +43,7 @@ jobs:
           - bench -- health spread links verdicts quiet pair abuse
           - bench -- ageing scale rest-memory idle idle-gc cold-start scrape
           - bench -- churn
+          - bench -- host-cluster
           - bench -- node-agent
           - bench -- failover xds floor
           - bench -- failover --clusters 16 --services 500,5000 --deaths 1

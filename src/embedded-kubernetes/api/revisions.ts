@@ -58,6 +58,8 @@ export class Revisions {
   #objectCount = 0;
   #bytes = 0;
   #deliveries: Delivery[] = [];
+  /** Each page of a list needs the same snapshot. */
+  #lastSnapshot: { readonly id: string; readonly objects: readonly KubeObject[] } | undefined;
 
   constructor(limits: RevisionLimits) {
     this.#limits = limits;
@@ -108,6 +110,8 @@ export class Revisions {
     if (revision >= this.#revision)
       return { objects: [...this.values(resource, namespace)], revision: this.#revision };
     if (revision < this.compactedRevision) throw expired(revision, this.compactedRevision);
+    const id = JSON.stringify([resource, revision, namespace]);
+    if (this.#lastSnapshot?.id === id) return { objects: this.#lastSnapshot.objects, revision };
     const past = new Map<string, KubeObject>();
     for (const object of this.values(resource, namespace)) past.set(keyOf(object.metadata), object);
     for (const event of this.#after(revision).reverse()) {
@@ -118,7 +122,9 @@ export class Revisions {
       else past.delete(key);
     }
     const keys = [...past.keys()].sort();
-    return { objects: keys.flatMap((key) => past.get(key) ?? []), revision };
+    const objects = keys.flatMap((key) => past.get(key) ?? []);
+    this.#lastSnapshot = { id, objects };
+    return { objects, revision };
   }
 
   /**
