@@ -11,6 +11,7 @@ import { resourcePath } from "../support/test-cluster.ts";
 import type { Traffic } from "../support/traffic.ts";
 import { delayWrites } from "../support/webhook.ts";
 import {
+  describeLoss,
   east,
   expectPropagation,
   inSystem,
@@ -31,8 +32,8 @@ const WRITE_MS = 300;
 /** For each node, a client may lose this many more connections than a client of the plain Service. */
 const MAX_EXTRA_LOSSES = 3;
 const PLAIN = `${HELLO}.${SHOP}.svc.cluster.local.`;
-/** The client stays, so that it can count. */
-const DRAIN = "kubectl drain --ignore-daemonsets --pod-selector='app!=client' --timeout=3m";
+/** The client stays, so that it can count. CoreDNS stays, because the lookups that its eviction loses would hide other losses. */
+const DRAIN = "kubectl drain --ignore-daemonsets --pod-selector='app!=client,k8s-app!=kube-dns' --timeout=3m";
 const EVICTIONS = 3;
 
 const [controlPlane, worker] = [east.facts.nodes[0]!, east.facts.nodes[1]!];
@@ -52,8 +53,9 @@ async function stopApiServer(): Promise<AsyncDisposable> {
   };
 }
 
-async function setLameduck(seconds: number): Promise<void> {
-  await inSystem(east, `set env deployment/causeway CAUSEWAY_LAMEDUCK_SECONDS=${seconds}`);
+/** Makes the leader hand over at once after SIGTERM, as a control. */
+async function turnLameduckOff(): Promise<void> {
+  await inSystem(east, "set env deployment/causeway CAUSEWAY_LAMEDUCK_SECONDS=0");
   await inSystem(east, "rollout status deployment causeway");
   await until("the old pods to end", async () => assert.equal((await daemonPods(east)).length, 2));
 }
@@ -101,8 +103,6 @@ describe("an upgrade of Kubernetes in east", ON_REAL_NODES, () => {
     }));
 
   test("with slow writes, the drain of each node ends, and loses about as much as with a plain Service", async (t) => {
-    // kubeadm starts both pods of CoreDNS on one node. Their eviction at once would hide all other losses.
-    await east.kubectl.ok("-n kube-system create pdb coredns --selector=k8s-app=kube-dns --min-available=1");
     // With this start, each drain evicts the leader.
     await placeDaemons(east, controlPlane, worker);
     using local = await startClient(east, [TARGET, PLAIN]);
@@ -114,30 +114,34 @@ describe("an upgrade of Kubernetes in east", ON_REAL_NODES, () => {
       await shell.run(`${DRAIN} ${name}; kubectl uncordon ${name}`, east);
       await untilDaemonsRun(east);
       await Promise.all([traffic, local].map((client) => untilAnsweredBy(client, 2)));
-      const plain = local.stats(PLAIN, sinceMs);
-      const [inEast, inWest] = [local.stats(TARGET, sinceMs).lost, traffic.stats(TARGET, sinceMs).lost];
-      t.diagnostic(
-        `${name}: lost ${inEast} in east, ${inWest} in west; plain Service: ${plain.lost} of ${plain.sent}`,
-      );
-      extraLosses.push(Math.max(inEast, inWest) - plain.lost);
+      const countLosses = (where: string, client: Traffic, target: string): number => {
+        const sent = client.since(sinceMs).filter((request) => request.target === target);
+        const lost = sent.filter(({ pod }) => pod === undefined);
+        t.diagnostic(
+          `${name}, ${where}: ${lost.length} of ${sent.length} lost ${lost.map(describeLoss).join(", ")}`,
+        );
+        return lost.length;
+      };
+      const worst = Math.max(countLosses("in east", local, TARGET), countLosses("in west", traffic, TARGET));
+      extraLosses.push(worst - countLosses("plain Service", local, PLAIN));
     }
     assert.ok(Math.max(...extraLosses) <= MAX_EXTRA_LOSSES, `extra losses: ${extraLosses.join(", ")}`);
     await untilHealthy();
   });
 
   test("traffic leaves a pod that ends together with the leader sooner than if the leader hands over at once", async (t) => {
-    const measureMedianMs = async (lameduckSeconds: number): Promise<number> => {
-      await setLameduck(lameduckSeconds);
+    const measureMedianMs = async (label: string): Promise<number> => {
       await using _slow = await delayWrites(east, WRITE_MS);
       const timesMs: number[] = [];
       while (timesMs.length < EVICTIONS) {
         const { usedMs, lost } = await evictWithLeader(traffic);
-        t.diagnostic(`lameduckSeconds ${lameduckSeconds}: traffic left after ${usedMs} ms, ${lost} lost`);
+        t.diagnostic(`${label}: traffic left after ${usedMs} ms, ${lost} lost`);
         timesMs.push(usedMs);
       }
       return timesMs.toSorted((a, b) => a - b)[Math.floor(EVICTIONS / 2)]!;
     };
-    const controlMs = await measureMedianMs(0);
-    assert.ok((await measureMedianMs(5)) < controlMs);
+    const defaultMs = await measureMedianMs("default");
+    await turnLameduckOff();
+    assert.ok(defaultMs < (await measureMedianMs("control")));
   });
 });

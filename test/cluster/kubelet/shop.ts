@@ -11,7 +11,7 @@ import { HELLO, helloService } from "../support/hello.ts";
 import { unplug } from "../support/packets.ts";
 import { Program } from "../support/program.ts";
 import { openClusters, resourcePath, type TestCluster } from "../support/test-cluster.ts";
-import { Traffic } from "../support/traffic.ts";
+import { type Request, Traffic } from "../support/traffic.ts";
 
 export const SHOP = "shop";
 /** The client looks this name up for each connection. */
@@ -106,12 +106,11 @@ export async function withoutLoss(
   const requests = traffic.since(sinceMs);
   t.diagnostic(`${requests.length} requests`);
   const lost = requests.filter(({ pod }) => pod === undefined);
-  assert.deepEqual(
-    lost.map(
-      ({ atMs, sourcePort }) => `${new Date(atMs).toISOString()} ${sourcePort ? "connection" : "lookup"}`,
-    ),
-    [],
-  );
+  assert.deepEqual(lost.map(describeLoss), []);
+}
+
+export function describeLoss({ atMs, sourcePort }: Request): string {
+  return `${new Date(atMs).toISOString()} ${sourcePort ? "connection" : "lookup"}`;
 }
 
 /** Shows that changes still arrive. Unchanged answers prove nothing, because disconnected daemons keep their answers. */
