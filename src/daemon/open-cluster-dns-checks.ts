@@ -4,6 +4,7 @@ import { ClusterDnsCheck } from "../dns/cluster-dns-check.ts";
 import { clusterNameServers, PodResolver } from "../dns/pod-resolver.ts";
 import type { DnsServer } from "../dns/server.ts";
 import type { Kubernetes } from "../kubernetes/kubernetes.ts";
+import { keyOf } from "../kubernetes/objects/resources.ts";
 import { type HostPort, parseHostPort } from "../model/network/host-port.ts";
 import { systemClock } from "../runtime/clock.ts";
 import type { DaemonContext } from "./context.ts";
@@ -50,7 +51,11 @@ function readResolvConf(): string {
 
 export function findFirstImportAtMs(kubernetes: Kubernetes): number | undefined {
   let firstMs: number | undefined;
-  for (const { isManaged, meta } of kubernetes.informers.imports.values())
-    if (isManaged) firstMs = Math.min(firstMs ?? Number.POSITIVE_INFINITY, meta.createdAtMs ?? 0);
+  const { imports, sliceIndex } = kubernetes.informers;
+  for (const found of imports.values()) {
+    // A ServiceImport that a chart has declared can be much older than the import.
+    const own = found.isManaged ? found : sliceIndex.ofImport(keyOf(found.meta))[0];
+    if (own !== undefined) firstMs = Math.min(firstMs ?? Number.POSITIVE_INFINITY, own.meta.createdAtMs ?? 0);
+  }
   return firstMs;
 }

@@ -232,17 +232,23 @@ export class Kubernetes implements AsyncDisposable {
 
   /** Whether this cluster has a ServiceImport or a derived Service for a service, or is about to create them again. */
   isImported(service: ServiceName): boolean {
-    const { services, imports } = this.informers;
+    const { services, imports, sliceIndex } = this.informers;
     return (
       services.get(derivedKey(service)) !== undefined ||
       imports.get(service)?.isManaged === true ||
+      (imports.get(service)?.isDeclared === true && sliceIndex.ofImport(service).length > 0) ||
       this.clusterSetIps.former(service).length > 0
     );
   }
 
-  /** `spec.ipFamilies` of the ServiceImport; empty if there is none. */
+  /** `spec.ipFamilies` of the ServiceImport, or the families of the EndpointSlices of a declared one; empty if there is none. */
   familiesInUse(service: ServiceName): readonly IpFamily[] {
     const imported = this.informers.imports.get(service);
+    if (imported?.isDeclared)
+      return this.informers.sliceIndex
+        .ofImport(service)
+        .map(({ addressType }) => addressType)
+        .filter((type) => type !== "other");
     return imported?.isManaged ? familiesOfImport(imported) : [];
   }
 

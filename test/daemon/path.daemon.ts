@@ -248,7 +248,7 @@ describe("three daemons", () => {
       apiVersion: "multicluster.x-k8s.io/v1beta1",
       kind: "ServiceImport",
       metadata: { namespace: "shop", name: "orders" },
-      spec: { type: "ClusterSetIP", ports: [{ port: 1 }] },
+      spec: { type: "ClusterSetIP", ports: [{ port: 1 }], ips: ["192.0.2.1"] },
     });
     exportService(east, "orders");
     await eventually("an Event reports the conflict", () =>

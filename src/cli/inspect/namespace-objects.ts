@@ -1,14 +1,21 @@
 import { readConditions } from "../../kubernetes/objects/conditions.ts";
+import { isDeclaredImport } from "../../kubernetes/objects/decode-metadata.ts";
 import { findIgnoredAnnotations } from "../../kubernetes/objects/ignored-annotations.ts";
 import type { Condition } from "../../kubernetes/objects/types.ts";
 import { byText } from "../../model/names.ts";
+import { familyOf } from "../../model/network/address.ts";
 import {
   ATTACH_ANNOTATION,
   ATTACHED_CLUSTER_LABEL,
   DERIVED_SERVICE_ANNOTATION,
+  MANAGED_BY,
+  MANAGED_BY_LABEL,
   SERVICE_NAME_LABEL,
+  SLICE_MANAGED_BY,
+  SLICE_MANAGED_BY_LABEL,
   SOURCE_CLUSTER_LABEL,
   SOURCE_SERVICE_LABEL,
+  UNUSED_SINCE_ANNOTATION,
 } from "../../model/well-known-labels.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { fields, items, text } from "../../text/json.ts";
@@ -38,6 +45,8 @@ export interface ImportView extends ObjectView {
   readonly ips: readonly string[];
   readonly ports: readonly { readonly name?: string; readonly port: number; readonly protocol: string }[];
   readonly derivedService: string | undefined;
+  /** A chart or another tool has declared the object, so the daemon does not write it. */
+  readonly isDeclared?: true;
 }
 
 export interface EndpointView {
@@ -75,23 +84,66 @@ export async function readPolicies(kubectl: Kubectl, namespace: string): Promise
   }
 }
 
+/** Leaves out a ServiceImport that a chart has declared, until the service is imported. */
 export async function readImports(kubectl: Kubectl, namespace: string): Promise<readonly ImportView[]> {
-  return (await kubectl.list(IMPORTS, namespace)).map((object) => {
+  const views = (await kubectl.list(IMPORTS, namespace)).map((object): ImportView => {
     const { type, ips, ports } = fields(object.spec);
+    const derivedService = object.metadata.annotations?.[DERIVED_SERVICE_ANNOTATION];
     return {
       ...viewOf(object),
       type: text(type),
       ips: items(ips).map(text),
-      ports: items(ports)
-        .map(fields)
-        .map(({ name, port, protocol }) => ({
-          ...(text(name) && { name: text(name) }),
-          port: Number(port),
-          protocol: text(protocol) || "TCP",
-        })),
-      derivedService: object.metadata.annotations?.[DERIVED_SERVICE_ANNOTATION],
+      ports: readPorts(ports),
+      derivedService,
+      ...(derivedService === undefined && isDeclaredImport(object) && { isDeclared: true }),
     };
   });
+  if (!views.some(({ isDeclared }) => isDeclared)) return views;
+  try {
+    const services = await kubectl.list("services", namespace, `${MANAGED_BY_LABEL}=${MANAGED_BY}`);
+    const slices = await kubectl.list(SLICES, namespace, `${SLICE_MANAGED_BY_LABEL}=${SLICE_MANAGED_BY}`);
+    return views.flatMap((view) =>
+      view.isDeclared ? (completeDeclared(view, services, slices) ?? []) : view,
+    );
+  } catch (error) {
+    if (isForbidden(error)) return views;
+    throw error;
+  }
+}
+
+/** The exports decide the type and the ports of a declared import, so they are read from the objects that the daemon writes. */
+function completeDeclared(
+  view: ImportView,
+  services: readonly KubeObject[],
+  slices: readonly KubeObject[],
+): ImportView | undefined {
+  const isOfImport = ({ metadata: { namespace, labels, annotations } }: KubeObject) =>
+    `${namespace}/${text(labels?.[SOURCE_SERVICE_LABEL])}` === view.name &&
+    annotations?.[UNUSED_SINCE_ANNOTATION] === undefined;
+  const [derived, own] = [services.find(isOfImport), slices.filter(isOfImport)];
+  if (own.length === 0) return undefined;
+  if (derived === undefined) return { ...view, type: "Headless", ports: readPorts(own[0]!.ports) };
+  const { clusterIPs, ports } = fields(derived.spec);
+  const ips = items(clusterIPs)
+    .map(text)
+    .filter((ip) => own.some(({ addressType }) => addressType === familyOf(ip)));
+  return {
+    ...view,
+    type: "ClusterSetIP",
+    ips,
+    ports: readPorts(ports),
+    derivedService: derived.metadata.name,
+  };
+}
+
+function readPorts(ports: unknown): ImportView["ports"] {
+  return items(ports)
+    .map(fields)
+    .map(({ name, port, protocol }) => ({
+      ...(text(name) && { name: text(name) }),
+      port: Number(port),
+      protocol: text(protocol) || "TCP",
+    }));
 }
 
 /** Reads the endpoints of an import as a data plane does: from all EndpointSlices of its derived Service. */

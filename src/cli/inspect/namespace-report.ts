@@ -176,6 +176,12 @@ function exportProblems(view: ObjectView): readonly ObjectProblem[] {
 }
 
 function importProblems(view: ImportView): readonly ObjectProblem[] {
+  if (view.isDeclared) {
+    const { severity } = PROBLEMS.OtherController;
+    const message =
+      "A chart or another tool has declared it. Clients are not affected, but it shows no address and no conditions";
+    return [{ severity, code: "OtherController", kind: "ServiceImport", object: view.name, message }];
+  }
   return problemsOf("ServiceImport", view, ({ type, status, reason }) => {
     if (type === "Ready") return status === "True" ? undefined : "warning";
     if (type !== "EndpointsAvailable" || reason === "EndpointsReady") return undefined;

@@ -1,6 +1,14 @@
-import { SERVICE_IMPORTS, SERVICES } from "../../kubernetes/objects/resources.ts";
-import { namespaceOf, type ServiceName, serviceName } from "../../model/names.ts";
-import { ATTACH_ANNOTATION, MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
+import { ENDPOINT_SLICES, SERVICE_IMPORTS, SERVICES } from "../../kubernetes/objects/resources.ts";
+import { isServiceName, namespaceOf, type ServiceName, serviceName } from "../../model/names.ts";
+import {
+  ATTACH_ANNOTATION,
+  MANAGED_BY,
+  MANAGED_BY_LABEL,
+  SLICE_MANAGED_BY,
+  SLICE_MANAGED_BY_LABEL,
+  SOURCE_CLUSTER_LABEL,
+  SOURCE_SERVICE_LABEL,
+} from "../../model/well-known-labels.ts";
 import type { Forecast } from "../../resolve/forecast/forecast.ts";
 import type { ObjectApi } from "../../setup/object-api.ts";
 import { usageError } from "../../setup/usage-error.ts";
@@ -17,11 +25,39 @@ export interface Import {
   readonly clusters: readonly string[];
 }
 
-export function listImports(api: ObjectApi): Promise<readonly Import[]> {
-  return api.list(SERVICE_IMPORTS, `${MANAGED_BY_LABEL}=${MANAGED_BY}`, ({ metadata, status }) => ({
-    service: serviceName(metadata.namespace ?? "", metadata.name),
-    clusters: items(fields(status).clusters).map((entry) => text(fields(entry).cluster)),
-  }));
+export async function listImports(api: ObjectApi): Promise<readonly Import[]> {
+  const own = await api.list(
+    SERVICE_IMPORTS,
+    `${MANAGED_BY_LABEL}=${MANAGED_BY}`,
+    ({ metadata, status }) => ({
+      service: serviceName(metadata.namespace ?? "", metadata.name),
+      clusters: items(fields(status).clusters).map((entry) => text(fields(entry).cluster)),
+    }),
+  );
+  return [...own, ...(await listDeclaredImports(api))];
+}
+
+/** A ServiceImport that a chart has declared has no status, so only the daemon's EndpointSlices name its clusters. */
+async function listDeclaredImports(api: ObjectApi): Promise<readonly Import[]> {
+  const foreign = await api.list(
+    SERVICE_IMPORTS,
+    `!${MANAGED_BY_LABEL}`,
+    ({ metadata }) => `${metadata.namespace}/${metadata.name}`,
+  );
+  if (foreign.length === 0) return [];
+  const slices = await api.list(
+    ENDPOINT_SLICES,
+    `${SLICE_MANAGED_BY_LABEL}=${SLICE_MANAGED_BY}`,
+    ({ metadata: { namespace, labels = {} } }) => ({
+      key: `${namespace}/${text(labels[SOURCE_SERVICE_LABEL])}`,
+      cluster: text(labels[SOURCE_CLUSTER_LABEL]),
+    }),
+  );
+  const slicesOf = Map.groupBy(slices, ({ key }) => key);
+  return foreign.filter(isServiceName).flatMap((service) => {
+    const clusters = [...new Set(slicesOf.get(service)?.map(({ cluster }) => cluster))];
+    return clusters.length > 0 ? { service, clusters } : [];
+  });
 }
 
 const MAX_NAMED = 10;

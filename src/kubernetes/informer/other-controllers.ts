@@ -11,6 +11,7 @@ const MAX_REPORTED_CONTROLLERS = 10;
 export class OtherControllers {
   readonly #sliceKeysByController = new KeyIndex();
   readonly #importKeys = new Set<string>();
+  readonly #declaredKeys = new Set<string>();
 
   constructor({ slices, imports }: Informers) {
     const byController = this.#sliceKeysByController;
@@ -22,8 +23,9 @@ export class OtherControllers {
       if (after !== undefined) byController.add(after, key);
     });
     imports.onChange((key, next) => {
-      if (next?.isManaged === false) this.#importKeys.add(key);
-      else this.#importKeys.delete(key);
+      this.#importKeys.delete(key);
+      this.#declaredKeys.delete(key);
+      if (next?.isManaged === false) (next.isDeclared ? this.#declaredKeys : this.#importKeys).add(key);
     });
   }
 
@@ -36,6 +38,7 @@ export class OtherControllers {
       .sort(([a, aKeys], [b, bKeys]) => bKeys.size - aKeys.size || byText(a, b))
       .slice(0, MAX_REPORTED_CONTROLLERS)
       .map(([controller, keys]) => warningOf(controller, "EndpointSlice", keys, adviceFor(controller)));
+    if (this.#declaredKeys.size > 0) warnings.push(declaredWarning(this.#declaredKeys));
     if (this.#importKeys.size === 0) return warnings;
     const advice =
       "Causeway cannot write ServiceImports with these names; stop the controller or tool that creates them, and delete them";
@@ -44,10 +47,18 @@ export class OtherControllers {
 }
 
 function warningOf(object: string, kind: string, keys: ReadonlySet<string>, advice: string): ClusterWarning {
-  const [example] = keys;
-  const objects = `${kind} ${example}${keys.size > 1 ? ` and ${keys.size - 1} more` : ""}`;
-  const message = `Another controller imports services into this cluster (${objects}). ${advice}`;
+  const message = `Another controller imports services into this cluster (${objectsText(kind, keys)}). ${advice}`;
   return { reason: "OtherController", object, message };
+}
+
+function declaredWarning(keys: ReadonlySet<string>): ClusterWarning {
+  const message = `A chart or another tool has declared ${objectsText("ServiceImport", keys)}. Clients are not affected, but Causeway does not write such an object, so tools that read it find no address`;
+  return { reason: "OtherController", object: "declared ServiceImports", message };
+}
+
+function objectsText(kind: string, keys: ReadonlySet<string>): string {
+  const [example] = keys;
+  return `${kind} ${example}${keys.size > 1 ? ` and ${keys.size - 1} more` : ""}`;
 }
 
 function adviceFor(controller: string): string {

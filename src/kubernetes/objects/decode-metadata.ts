@@ -43,6 +43,13 @@ export function isMarkedManaged(raw: unknown): boolean {
   return fields(fields(fields(raw).metadata).labels)[MANAGED_BY_LABEL] === MANAGED_BY;
 }
 
+/** Whether a ServiceImport of a chart or an operator only declares a service: no controller has given it addresses or a status. */
+export function isDeclaredImport(raw: unknown): boolean {
+  const { spec, status } = fields(raw);
+  const results = [fields(spec).ips, ...Object.values(fields(status))].flat();
+  return !isMarkedManaged(raw) && !results.some(Boolean);
+}
+
 export function internMap(
   map: Readonly<Record<string, string>>,
   intern: StringInterner,

@@ -48,7 +48,15 @@ import {
   readNodePortAddresses,
   readServiceExposure,
 } from "./decode-external-access.ts";
-import { decodeMeta, internMap, internOrNone, isMarkedManaged, optional, tight } from "./decode-metadata.ts";
+import {
+  decodeMeta,
+  internMap,
+  internOrNone,
+  isDeclaredImport,
+  isMarkedManaged,
+  optional,
+  tight,
+} from "./decode-metadata.ts";
 import { parseDrain } from "./drain-annotation.ts";
 import { type AnnotatedKind, findIgnoredAnnotations } from "./ignored-annotations.ts";
 import type { StringInterner } from "./interners.ts";
@@ -206,12 +214,15 @@ export function decodeServiceExport(raw: unknown, intern: StringInterner): Servi
 
 export function decodeServiceImport(raw: unknown, intern: StringInterner): ServiceImportObject | undefined {
   const isManaged = isMarkedManaged(raw);
-  const meta = decodeMeta(raw, intern, isManaged ? "all" : []);
+  const isDeclared = isDeclaredImport(raw);
+  // Policies select an import by its labels.
+  const meta = decodeMeta(raw, intern, isManaged || isDeclared ? "all" : []);
   if (meta === undefined) return undefined;
   const status = fields(fields(raw).status);
   return {
     meta,
     isManaged,
+    ...(isDeclared && { isDeclared }),
     ...readIgnored("ServiceImport", raw),
     spec: fields(fields(raw).spec),
     status: {

@@ -151,6 +151,8 @@ export interface ServiceImportObject extends Annotated {
   readonly meta: ObjectMeta;
   /** Whether Causeway writes this ServiceImport: label `causeway.dev/managed-by`. */
   readonly isManaged: boolean;
+  /** See `isDeclaredImport`. Causeway imports the service, but never writes or deletes this object. */
+  readonly isDeclared?: true;
   readonly spec: JsonObject;
   readonly status: {
     readonly clusters: readonly string[];

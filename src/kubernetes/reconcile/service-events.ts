@@ -60,7 +60,7 @@ export class ServiceEvents {
   /** Records that the traffic of a service has moved. The recorder does not merge this Event with that of an earlier move. */
   trafficMoved(service: ServiceName, type: EventType, message: string): void {
     const imported = this.#informers.imports.get(service);
-    if (imported?.isManaged)
+    if (imported?.isManaged || imported?.isDeclared)
       this.record(SERVICE_IMPORTS, imported.meta, type, "TrafficMoved", message, { apart: true });
   }
 

@@ -174,7 +174,7 @@ export class ServiceImportController {
     const { informers, resolver } = this.#context;
     const found = informers.imports.get(service);
     const hasAddress = (resolver.table.get(service)?.ips.length ?? 0) > 0;
-    return hasAddress && (found === undefined || ipsOfImport(found).length === 0);
+    return hasAddress && (found === undefined || (found.isManaged && ipsOfImport(found).length === 0));
   }
 
   /** Whether an object of an import is missing. The queue does not rate-limit the run for such an import. */
@@ -243,7 +243,7 @@ export class ServiceImportController {
     const result = await (wanted === undefined
       ? this.#reconcileHeadless(run)
       : this.#reconcileClusterSetIp(run, this.#selector.apply(wanted, imported), priority));
-    const foreign = found?.isManaged === false ? foreignImport(service) : undefined;
+    const foreign = found?.isManaged === false && !found.isDeclared ? foreignImport(service) : undefined;
     const refusal = this.derived.pendingWrite(service)?.refusal ?? outcome.refusal;
     const refused = refusal && refusedWrite(refusal);
     const error = this.errors.update(service, foreign ?? result.conflict ?? refused);
@@ -294,7 +294,8 @@ export class ServiceImportController {
     const { imported, outcome, signal } = run;
     const written = await this.#imports.write(run);
     // The ServiceImport owns the slices: without an owner, nothing would delete them.
-    const slices = written && (await this.#slices.reconcile(run, this.#parentOf(written)));
+    const owner = run.found?.isDeclared ? run.found : written;
+    const slices = owner && (await this.#slices.reconcile(run, this.#parentOf(owner)));
     this.derived.retire(imported.service, false);
     await removeBuiltInSlices(this.#context, this.derived.viewOf(imported.service), outcome, signal);
     return { written, conflict: slices?.conflict };

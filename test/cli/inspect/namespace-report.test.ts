@@ -114,3 +114,26 @@ test("without the daemon, status and explain name a policy without a target, and
     /- .* only if its setting dns.zones has that zone/,
   );
 });
+
+test("explain reads the type, address and ports of a declared import from the daemon's objects", async () => {
+  await using cluster = await asDeveloper();
+  const declared = { metadata: { namespace: "shop", name: "cart" }, spec: { type: "Headless", ports: [] } };
+  cluster.answer("get serviceimports", { items: [declared] });
+  await expectCommand("explain shop/cart", 2, /does not import the service/);
+  const metadata = {
+    namespace: "shop",
+    name: "derived-1",
+    labels: { "multicluster.kubernetes.io/service-name": "cart" },
+  };
+  cluster.answer("get services ", {
+    items: [{ metadata, spec: { clusterIPs: ["10.96.0.9", "fd00::9"], ports: [{ port: 80 }] } }],
+  });
+  cluster.answer("get endpointslices", { items: [{ metadata, addressType: "IPv4" }] });
+  await expectCommand(
+    "explain cart.shop.svc.clusterset.local:81",
+    1,
+    /\(ClusterSetIP 10.96.0.9\)/,
+    /only 80$/m,
+    /! OtherController/,
+  );
+});

@@ -5,6 +5,7 @@ import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { NAMESPACES } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { exportService, status, unexportService } from "../../daemon/demo-clusters.ts";
+import { IMPORTS } from "../../daemon/kinds.ts";
 import { eventually } from "../../support/eventually.ts";
 import { causeway } from "../../support/run-command.ts";
 import { ShellCommand } from "../../support/shell.ts";
@@ -55,6 +56,37 @@ test("a misspelt name is never healthy, and gets a suggestion", async () => {
 test("trace shows the steps of a change in the exporting and the importing cluster", async () => {
   await awaitCommand("trace shop/cart --contexts east,north", 0, /east +sign +\d/, /north +receive +-?\d/);
   await expectCommand("trace shop/none", 3, /No cluster exports/);
+});
+
+test("ServiceImports that a chart has declared cause only a warning, and drain and uninstall know their services", async (t) => {
+  const { storage } = west.api;
+  const declared = ["db", "orders"].map((name) => {
+    const metadata = { namespace: "shop", name };
+    const spec = { type: "ClusterSetIP", ports: [{ port: 1 }] };
+    t.after(() => {
+      unexportService(east, name);
+      storage.delete(IMPORTS, metadata);
+    });
+    return storage.create(IMPORTS, {
+      apiVersion: "multicluster.x-k8s.io/v1beta1",
+      kind: "ServiceImport",
+      metadata,
+      spec,
+    });
+  });
+  await awaitCommand(
+    "status --context west",
+    1,
+    /! OtherController .*declared ServiceImport shop\/db and 1 more/,
+  );
+  for (const name of ["db", "orders"]) exportService(east, name);
+  await awaitCommand("uninstall --dry-run --context west", 0, /lose 3 imported services/);
+  await awaitCommand("explain db-0.east.db.shop.svc.clusterset.local --context west", 0, /resolves to 10\./);
+  await awaitCommand("explain http://orders.shop.svc.clusterset.local:80 --context west", 0);
+  await expectCommand("status --context west", 1, /tools that read it find no address/);
+  await expectCommand("drain west --context west", 0);
+  await expectCommand("undrain west --context west", 0);
+  for (const object of declared) assert.deepEqual(storage.get(IMPORTS, object.metadata), object);
 });
 
 test("drain applies in all clusters, and refuses to drain the last healthy one", async () => {

@@ -110,13 +110,13 @@ describe("refusals", { concurrency: true }, () => {
     await scene.ready(importer, "True", "Ready");
   });
 
-  test("a user's ServiceImport is not changed, and Events on it and on the export report the conflict", async () => {
+  test("a user's ServiceImport with an address is not changed, and Events on it and on the export report the conflict", async () => {
     await using scene = await Scene.open(clusters);
     const users = await exporter.create<ServiceImport>(scene.path("serviceimports"), {
       apiVersion: "multicluster.x-k8s.io/v1beta1",
       kind: "ServiceImport",
       metadata: { name: HELLO },
-      spec: { type: "Headless", ports: [] },
+      spec: { type: "ClusterSetIP", ports: [], ips: ["192.0.2.1"] },
     });
     await exportHello(scene);
     for (const kind of ["ServiceImport", "ServiceExport"] as const) {

@@ -28,11 +28,18 @@ test("OtherControllers reports each controller once, until its objects are gone"
   putSlice(world, "imported-west-cart", { [SERVICE_NAME_LABEL]: "derived-cart" });
   putSlice(world, "cart-west", { [SLICE_MANAGED_BY_LABEL]: lighthouse, [SOURCE_SERVICE_LABEL]: "cart" });
   world.api.put(IMPORTS, { metadata: { namespace: "shop", name: "cart" } });
+  world.api.put(IMPORTS, { metadata: { namespace: "shop", name: "db" }, spec: { ips: ["192.0.2.1"] } });
   await world.settle();
   const warnings = world.kubernetes.warnings();
   assert.deepEqual(
     warnings.map(({ object }) => object),
-    [DISPATCH, "endpointslice-controller.karmada.io", lighthouse, "ServiceImports"],
+    [
+      DISPATCH,
+      "endpointslice-controller.karmada.io",
+      lighthouse,
+      "declared ServiceImports",
+      "ServiceImports",
+    ],
   );
   assert.match(warnings[0]!.message, /EndpointSlice shop\/west-cart and 1 more.*disable Karmada's/);
   assert.deepEqual(world.api.writes, []);

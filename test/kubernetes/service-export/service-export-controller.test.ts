@@ -364,7 +364,7 @@ test("ServiceEvents reports a foreign ServiceImport on the ServiceExport, too", 
     addCart(api);
     api.put(IMPORTS, {
       metadata: { namespace: "shop", name: "cart" },
-      spec: { type: "Headless", ports: [] },
+      spec: { type: "ClusterSetIP", ports: [], ips: ["192.0.2.1"] },
     });
   });
   assert.deepEqual(

@@ -9,6 +9,7 @@ test("ServiceImportController reports a foreign ServiceImport, and replaces it o
   const foreign = {
     metadata: { namespace: "shop", name: "cart", labels: { made: "by hand" } },
     spec: { type: "Headless", ports: [] },
+    status: { clusters: [{ cluster: "other" }] },
   };
   await using world = await World.begun((api) => api.put(IMPORTS, foreign));
   const before = world.import;
@@ -147,7 +148,10 @@ test("ServiceImportController never writes objects of other controllers", async 
 });
 
 test("ServiceImportController forgets its errors when the replica is no longer the leader", async () => {
-  const foreign = { metadata: { namespace: "shop", name: "cart" }, spec: { type: "Headless", ports: [] } };
+  const foreign = {
+    metadata: { namespace: "shop", name: "cart" },
+    spec: { type: "ClusterSetIP", ports: [], ips: ["192.0.2.1"] },
+  };
   await using world = await World.begun((api) => api.put(IMPORTS, foreign));
   world.setExport(WEST_CART);
   await world.settle();
