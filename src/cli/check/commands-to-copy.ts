@@ -1,7 +1,11 @@
 import { wordsOf } from "../../problems/next-step.ts";
 import type { Problem } from "../../problems/problem.ts";
 import {
+  CHECK_BOTH,
+  CHECK_THERE,
   EDIT_SETTINGS,
+  LOGS,
+  PEERS,
   RAISE_MEMORY,
   RESTART,
   type StepCommand,
@@ -12,7 +16,6 @@ import type { DaemonClient } from "../common/daemon-client.ts";
 import { DAEMON_CONTAINER, DAEMON_SELECTOR } from "../common/replicas.ts";
 import type { Session } from "../common/session.ts";
 import { shellCommand } from "../common/text.ts";
-import { primaryLines } from "../inspect/problem-lines.ts";
 import type { Remedy, Repair } from "./finding.ts";
 import type { KnownClusters } from "./known-clusters.ts";
 import type { Owners } from "./owners.ts";
@@ -49,30 +52,25 @@ export class CommandsToCopy {
     if (command === EDIT_SETTINGS) return this.changeSettings;
     if (command === RAISE_MEMORY) return this.raiseMemoryLimit("HIGHER_LIMIT");
     if (command === VERIFY) return { next: this.verify(cluster) };
+    const peer = this.#contextOf(cluster);
+    // If this run has the peer's context, another `check` would show nothing new.
+    if ((command === CHECK_BOTH || command === CHECK_THERE) && this.#session.options.contexts.includes(peer))
+      return this.remedy({ ...command, ...(command === CHECK_BOTH ? PEERS : LOGS) }, problem, cluster);
     const [program, ...words] = wordsOf(command, problem, {
       CLUSTER: cluster,
       "causeway-system": this.#namespace,
     });
     const { installation, members } = this.#owners;
     const owner = command.changes && { installation, member: members.get(cluster) }[command.changes];
-    const peer = this.#contextOf(cluster);
+    const context = command.contexts === "peer" ? peer : this.context;
     const line =
       program === "kubectl"
         ? this.#session.suggestKubectl(
-            command.changes === "installation" ? this.#installationContext : this.context,
+            command.changes === "installation" ? this.#installationContext : context,
             ...words,
           )
-        : this.#session.suggest(
-            command.contexts ? { peer, both: [this.context, peer] }[command.contexts] : this.context,
-            ...words,
-          );
+        : this.#session.suggest(command.contexts === "both" ? [context, peer] : context, ...words);
     return command.kind === "next" ? { next: line } : withOwner(line, owner);
-  }
-
-  /** Formats the steps for a service whose primary has failed. */
-  primaryLines(problem: Problem): readonly string[] {
-    const contexts = problem.failedPrimary?.standbys.map((id) => [id, this.#contextOf(id)] as const);
-    return primaryLines([problem], new Map(contexts), this.#session);
   }
 
   kubectl(...words: readonly string[]): string {

@@ -3,10 +3,9 @@ import { SEVERITIES } from "../../model/problems.ts";
 import { foldProblems, type Incident, UNVERIFIED_CLUSTER } from "../../problems/causes.ts";
 import { listEffects, namesText, objectsText } from "../../problems/incident-text.ts";
 import { nextStepOf } from "../../problems/next-step.ts";
-import { primaryStepsOf } from "../../problems/primary-steps.ts";
 import type { Problem } from "../../problems/problem.ts";
 import { describeObjects, groupProblems, sourcesText } from "../common/equal-results.ts";
-import { findPrimaryLines, primaryStepLines, type Reporter } from "../common/primary-lines.ts";
+import { findPrimaryLines, type Reporter } from "../common/primary-lines.ts";
 import type { Session } from "../common/session.ts";
 import { MARKS, shorten } from "../common/text.ts";
 
@@ -133,12 +132,4 @@ export function nextStepLine(
 export function allPrimaryLines(reporters: readonly Reporter[], session: Session): readonly string[] {
   const lists = [...findPrimaryLines(reporters, session).values()];
   return shorten(lists, session.output.isWide, MAX_LINES_PER_KIND).flat();
-}
-
-export function primaryLines(
-  problems: readonly Problem[],
-  contexts: ReadonlyMap<string, string>,
-  session: Session,
-): readonly string[] {
-  return primaryStepLines(problems.flatMap(primaryStepsOf), contexts, session);
 }

@@ -139,7 +139,7 @@ test("check names the context of a silent peer only if it is known, and advises 
   await expectCommand(
     "check --only peers --contexts east,gke_prod",
     1,
-    /next: .* check --contexts east,gke_prod\n/,
+    /next: .* peers -o wide --contexts east,gke_prod\n/,
   );
   writeFileSync(`${cluster.folder}/gke_prod.members`, own("new.example:7300"));
   await expectCommand(
