@@ -58,8 +58,8 @@ export class Revisions {
   #objectCount = 0;
   #bytes = 0;
   #deliveries: Delivery[] = [];
-  /** Each page of a list needs the same snapshot. */
-  #lastSnapshot: { readonly id: string; readonly objects: readonly KubeObject[] } | undefined;
+  /** By resource. Each page of a list needs the same snapshot. */
+  readonly #lastSnapshots = new Map<string, Snapshot & { readonly namespace: string | undefined }>();
 
   constructor(limits: RevisionLimits) {
     this.#limits = limits;
@@ -106,12 +106,19 @@ export class Revisions {
    * The objects at an earlier revision.
    * @throws StatusError Expired if the history does not include it
    */
-  snapshot(resource: string, revision: number, namespace?: string): Snapshot {
-    if (revision >= this.#revision)
-      return { objects: [...this.values(resource, namespace)], revision: this.#revision };
+  snapshot(resource: string, requested: number, namespace?: string): Snapshot {
+    const revision = Math.min(requested, this.#revision);
     if (revision < this.compactedRevision) throw expired(revision, this.compactedRevision);
-    const id = JSON.stringify([resource, revision, namespace]);
-    if (this.#lastSnapshot?.id === id) return { objects: this.#lastSnapshot.objects, revision };
+    let last = this.#lastSnapshots.get(resource);
+    if (last?.revision !== revision || last.namespace !== namespace) {
+      last = { revision, namespace, objects: this.#objectsAt(resource, revision, namespace) };
+      this.#lastSnapshots.set(resource, last);
+    }
+    return { objects: last.objects, revision };
+  }
+
+  #objectsAt(resource: string, revision: number, namespace: string | undefined): readonly KubeObject[] {
+    if (revision === this.#revision) return [...this.values(resource, namespace)];
     const past = new Map<string, KubeObject>();
     for (const object of this.values(resource, namespace)) past.set(keyOf(object.metadata), object);
     for (const event of this.#after(revision).reverse()) {
@@ -122,9 +129,7 @@ export class Revisions {
       else past.delete(key);
     }
     const keys = [...past.keys()].sort();
-    const objects = keys.flatMap((key) => past.get(key) ?? []);
-    this.#lastSnapshot = { id, objects };
-    return { objects, revision };
+    return keys.flatMap((key) => past.get(key) ?? []);
   }
 
   /**
@@ -319,12 +324,17 @@ export function keyOf({ namespace, name }: ObjectKey): string {
 
 /** Index of the first key that is equal or greater. */
 function lowerBound(keys: readonly string[], key: string): number {
+  return firstIndexWhere(keys, (each) => each >= key);
+}
+
+/** Binary search in a list whose matching items come last. @returns its length if none matches */
+export function firstIndexWhere<T>(sorted: readonly T[], matches: (item: T) => boolean): number {
   let low = 0;
-  let high = keys.length;
+  let high = sorted.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if ((keys[middle] ?? "") < key) low = middle + 1;
-    else high = middle;
+    if (matches(sorted[middle]!)) high = middle;
+    else low = middle + 1;
   }
   return low;
 }

@@ -2,7 +2,7 @@ import { badRequest } from "../errors.ts";
 import { resourceOf } from "../kinds/definition.ts";
 import type { KubeObject } from "../objects.ts";
 import { convertTo, type Served } from "../registry.ts";
-import { keyOf } from "../revisions.ts";
+import { firstIndexWhere, keyOf } from "../revisions.ts";
 import { isObject } from "../schema/schema.ts";
 import { matcherOf } from "../selectors.ts";
 import { isStatus, StatusError } from "../status-error.ts";
@@ -29,10 +29,7 @@ interface Cursor {
 export function listPage(api: Storage, served: Served, selection: Selection, query: URLSearchParams): Page {
   const cursor = readCursor(query.get("continue"));
   const { objects, revision } = snapshotFor(api, served, selection, query, cursor);
-  const matches = matcherOf(selection);
-  const selected = objects.filter(
-    (object) => matches(object) && (!cursor || keyOf(object.metadata) > cursor.afterKey),
-  );
+  const selected = objects.slice(cursor ? indexAfter(objects, cursor) : 0).filter(matcherOf(selection));
   const limit = readNumber(query.get("limit")) || selected.length;
   const page = selected.slice(0, limit);
   const last = page.at(-1);
@@ -43,6 +40,11 @@ export function listPage(api: Storage, served: Served, selection: Selection, que
     ...(rest > 0 ? { remainingItemCount: rest } : {}),
   };
   return { objects: page.map((object) => convertTo(served, object)), meta };
+}
+
+/** @param objects sorted by key */
+function indexAfter(objects: readonly KubeObject[], { afterKey }: Cursor): number {
+  return firstIndexWhere(objects, ({ metadata }) => keyOf(metadata) > afterKey);
 }
 
 function snapshotFor(
