@@ -10,5 +10,5 @@ export function unwrittenText({ refusal, drainedInUse, waitingPrimary }: ImportF
 }
 
 export function waitingPrimaryText(primary: string): string {
-  return `clients still use the local pods, and the primary in ${primary} is only their reserve. That ends when you stop those pods, or when the derived Service loses its selector`;
+  return `clients still use the local pods, and the primary in ${primary} is only their reserve. Stop those pods, and keep them stopped until the derived Service has lost its selector`;
 }

@@ -40,6 +40,7 @@ export class ImportSlices {
   readonly finalWrites = new FinalWrites();
   readonly #context: ControllerContext;
   readonly #slices: SliceContext;
+  readonly #queue: WorkQueue;
   readonly #derived: DerivedServices;
   readonly #returning: ReturningEndpoints;
   readonly #relabelled = new RelabelledSlices();
@@ -53,6 +54,7 @@ export class ImportSlices {
     const { cluster, informers, writer, syncedClusters, clock } = context;
     this.#context = context;
     this.#derived = derived;
+    this.#queue = queue;
     this.#returning = returning;
     const moved = new MovedSlices(new Pauses(clock, queue));
     const waiters = new NameWaiters(informers.slices, queue);
@@ -86,8 +88,12 @@ export class ImportSlices {
     const isOwnWritten = imported.clusters.every(
       (each) => !each.own || !written.incomplete.has(each.cluster),
     );
-    if (isOwnWritten && leftBehind.length > 0)
+    if (isOwnWritten && leftBehind.length > 0) {
       await removeBuiltInSlices(this.#context, this.#derived.viewOf(service), outcome, signal);
+      // Some data planes have no reserve, so a waiting primary must not wait for the watch too.
+      if (wanted.isPrimaryWaiting && readLocalSlices(this.#context, service, view).builtIn.length === 0)
+        this.#queue.add(service, { priority: "urgent", skipsRateLimit: true });
+    }
     await repeatMoved(service, planned, written, this.#slices, outcome, signal);
     const [foreign] = written.foreign;
     return {

@@ -18,9 +18,12 @@ import { compareWithExport, exportsSelectedPods, whyNoSelector } from "./selecte
  * Service and of the derived Service one after the other, so each change of a pod causes a short difference.
  */
 const DIFFERENCE_MS = 10_000;
-/** After a longer difference or a refused handover, the derived Service has no selector for this time. */
+/** How long Cilium may wait for the label of a handover. It allows for one webhook with the default timeout of 10 s. */
+const HANDOVER_MS = 15_000;
+/** After a longer difference or a stuck handover, the derived Service has no selector for this time. */
 const SUSPENDED_MS = 300_000;
-const REFUSED_REASON = "The API server refused the write that hands the local pods over to Kubernetes";
+const STUCK_REASON =
+  "The API server delayed or refused the write that hands the local pods over to Kubernetes";
 const DIFFERED_REASON = "The EndpointSlices that Kubernetes wrote for the selector differed from the export";
 const NO_SELECTOR_REASON = "The exported Service has no selector";
 const POLICY_REASON =
@@ -79,7 +82,7 @@ export class LocalSelector {
     const isInUse = derived !== undefined && hasSelector(derived);
     if (isInUse) this.#trackDifferences(imported, local);
     else this.#differingSinceMs.delete(service);
-    if (isInUse && handover === undefined) this.#suspendIfRefused(service);
+    if (isInUse && handover === undefined) this.#suspendIfStuck(service);
     const slices = sliceIndex.ofService(service);
     const usesAll =
       target.publishNotReadyAddresses && this.#context.local.dataPlane.name === "ovn-kubernetes";
@@ -120,10 +123,14 @@ export class LocalSelector {
     else this.#suspend(service, DIFFERED_REASON);
   }
 
-  /** Cilium lacks the local pods until the label of a handover is written. If that is refused, the imported slices return. */
-  #suspendIfRefused(service: ServiceName): void {
-    const isRefused = this.#derived.pendingWrite(service)?.refusal !== undefined;
-    if (isRefused && this.#context.local.dataPlane.name === "cilium") this.#suspend(service, REFUSED_REASON);
+  /** Cilium lacks the local pods until the label of a handover is written. If that write is stuck, the imported slices return. */
+  #suspendIfStuck(service: ServiceName): void {
+    const { local, clock } = this.#context;
+    if (local.dataPlane.name !== "cilium") return;
+    const pending = this.#derived.pendingWrite(service);
+    const leftMs = (pending?.sinceMs ?? clock.now()) + HANDOVER_MS - clock.now();
+    if (leftMs <= 0 || pending?.refusal !== undefined) this.#suspend(service, STUCK_REASON);
+    else this.#queue.add(service, { afterMs: leftMs });
   }
 
   #suspend(service: ServiceName, reason: string): void {

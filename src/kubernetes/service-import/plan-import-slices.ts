@@ -29,6 +29,7 @@ interface ImportPlan {
   /** The slices of Kubernetes that are to be deleted once the Service has no selector. */
   readonly leftBehind: readonly EndpointSliceObject[];
   readonly renamedPorts: OtherNames;
+  readonly isPrimaryWaiting: boolean;
   /** False if the plans are only a step towards the wanted state. */
   readonly isFinal: boolean;
 }
@@ -58,7 +59,7 @@ export function planImportSlices(input: PlanInput): ImportPlan {
     !isChangingSelector &&
     plans.length === observed.length &&
     plans.every((plan, at) => plan === wanted[at] && existing.has(plan.name));
-  return { plans, leftBehind, renamedPorts, isFinal };
+  return { plans, leftBehind, renamedPorts, isPrimaryWaiting: waiting !== undefined, isFinal };
 }
 
 /** Whether kube-proxy can ignore the imported slices of the local pods, because Kubernetes lists these pods. */

@@ -27,6 +27,8 @@ interface ProvisionalView {
 export interface PendingWrite {
   /** The import that has requested the write. */
   readonly service: ServiceName;
+  /** Since when the Service has had a goal (monotonic). */
+  readonly sinceMs: number;
   priority: Priority;
   hasFailed: boolean;
   refusal: WriteRefusal | undefined;
@@ -87,6 +89,7 @@ export class ServiceWriteQueue implements Disposable {
     const pending = this.#pending.getOrInsert(key, {
       service,
       priority,
+      sinceMs: this.#context.clock.now(),
       hasFailed: false,
       refusal: undefined,
     });

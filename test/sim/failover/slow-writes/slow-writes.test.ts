@@ -73,17 +73,21 @@ for (const [change, apply] of Object.entries({
     }
   });
 
-test("Cilium gets the local pods back if a webhook fails in the middle of a handover", async () => {
-  await using scene = await begin(PROMPT, "cilium");
-  scene.setDrained(true);
-  await scene.passTime(5_000);
-  scene.api.nextFate = () => (fields(scene.cluster.derivedOf(CART)?.spec).selector ? HANGING : PROMPT);
-  scene.setDrained(false);
-  for (let count = 0; count < 50; count += 1) {
-    await scene.passTime(14_000);
-    assert.deepEqual(scene.cluster.missingInCilium(CART), []);
-  }
-});
+for (const [trouble, fate] of Object.entries({
+  "is refused": HANGING,
+  "times out": { ...LATE, afterMs: 3_600_000 },
+}))
+  test(`Cilium gets the local pods back if a write in the middle of a handover ${trouble}`, async () => {
+    await using scene = await begin(PROMPT, "cilium");
+    scene.setDrained(true);
+    await scene.passTime(5_000);
+    scene.api.nextFate = () => (fields(scene.cluster.derivedOf(CART)?.spec).selector ? fate : PROMPT);
+    scene.setDrained(false);
+    for (let count = 0; count < 50; count += 1) {
+      await scene.passTime(19_000);
+      assert.deepEqual(scene.cluster.missingInCilium(CART), []);
+    }
+  });
 
 for (const fate of [SLOW, LATE]) {
   test(`a first promotion never leads to two databases (the write ${fate.result === "late" ? "times out" : "is slow"})`, async () => {
@@ -115,6 +119,14 @@ for (const fate of [SLOW, LATE]) {
     assert.deepEqual(traffic, [EAST]);
   });
 }
+
+test("a primary that has waited gets traffic without a watch event on a data plane that has no reserve", async () => {
+  await using scene = await begin(SLOW, "kube-router");
+  scene.api.watchLagsMs.set("endpointslices", 2_000).set("services", 2_000);
+  scene.setPromoted(true);
+  await scene.passTime(SLOW.afterMs + 500);
+  assert.deepEqual(scene.reached, [WEST_POD]);
+});
 
 test("a first promotion waits for a selector that is still in flight", async () => {
   await using scene = await begin(PROMPT);
