@@ -79,7 +79,6 @@ export class Informers implements AsyncDisposable {
   readonly policies: Informer<FailoverPolicyObject>;
   readonly crds: Informer<CrdMetadata>;
   readonly sliceIndex: SliceIndex;
-  readonly #managedServices = new Set<string>();
   readonly intern = createStringInterner();
   readonly all: AnyInformer[] = [];
   readonly #options: InformersOptions;
@@ -103,20 +102,11 @@ export class Informers implements AsyncDisposable {
       deletesLast: true,
     });
     this.crds = this.start(CRDS, (raw) => decodeCrdMetadata(raw, intern), { metadataOnly: true });
-    this.services.onChange((key, next) => {
-      if (next?.isManaged) this.#managedServices.add(key);
-      else this.#managedServices.delete(key);
-    });
     this.sliceIndex = new SliceIndex(this.slices);
     this.slices.onChange((key, next, previous) => {
       if (next === undefined) this.#ownSlices?.delete(key);
       this.sliceIndex.change(next, previous);
     });
-  }
-
-  /** Returns the Services that Causeway has written, without reading the others. */
-  managedServices(): Iterable<ServiceObject> {
-    return this.#managedServices.values().map((key) => this.services.get(key)!);
   }
 
   /**

@@ -3,8 +3,9 @@ import { isEndpointAddress } from "../../model/network/address.ts";
 import type { OwnPod, PodOnNode } from "../../model/node.ts";
 import type { Endpoint, ExternalAddresses, ServiceExportState } from "../../model/record.ts";
 import type { Informers } from "../informer/informers.ts";
+import { KeyIndex } from "../informer/key-index.ts";
 import { isOfSelectedPods } from "../informer/slice-owner.ts";
-import type { EndpointSliceObject } from "../objects/types.ts";
+import type { EndpointSliceObject, NodeObject } from "../objects/types.ts";
 
 /** As many as the node check can try before it marks a node as down. */
 const MAX_PODS_PER_NODE = 9;
@@ -15,6 +16,7 @@ export class ExportNodes {
   readonly #enqueue: (service: ServiceName) => void;
   /** The exports without marks. */
   readonly #states = new Map<ServiceName, ServiceExportState>();
+  readonly #nodesByAddress = new KeyIndex();
   #down: ReadonlySet<string> = new Set();
   #names: ReadonlySet<string> = new Set();
   #areNamesOutdated = false;
@@ -28,6 +30,14 @@ export class ExportNodes {
   ) {
     this.#informers = informers;
     this.#enqueue = enqueue;
+    const index = (action: "add" | "delete", { meta, nodePortAddresses }: NodeObject): void => {
+      for (const address of nodePortAddresses) this.#nodesByAddress[action](address, meta.name);
+    };
+    for (const node of informers.nodes.values()) index("add", node);
+    informers.nodes.onChange((_name, next, previous) => {
+      if (previous !== undefined) index("delete", previous);
+      if (next !== undefined) index("add", next);
+    });
   }
 
   /** Names of the nodes with a ready exported endpoint or an exported node port. It is the same object until a name changes. */
@@ -35,13 +45,11 @@ export class ExportNodes {
     if (!this.#areNamesOutdated) return this.#names;
     this.#areNamesOutdated = false;
     const names = new Set<string>();
-    const addresses = new Set<string>();
     for (const state of this.#states.values()) {
       for (const { ready, node } of state.endpoints) if (ready && node !== undefined) names.add(node);
-      for (const { address } of nodePortsOf(state)?.addresses ?? []) addresses.add(address);
+      for (const { address } of nodePortsOf(state)?.addresses ?? [])
+        for (const name of this.#nodesByAddress.keysOf(address)) names.add(name);
     }
-    for (const { meta, nodePortAddresses } of addresses.size > 0 ? this.#informers.nodes.values() : [])
-      if (nodePortAddresses.some((address) => addresses.has(address))) names.add(meta.name);
     if (names.symmetricDifference(this.#names).size > 0) this.#names = names;
     return this.#names;
   }

@@ -13,6 +13,7 @@ import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
+import { KeyIndex } from "../informer/key-index.ts";
 import { isOfSelectedPods, ownerOf } from "../informer/slice-owner.ts";
 import { isCopiedService } from "../objects/copies.ts";
 import { apiVersionOf, keyOf, resourceName, SERVICE_IMPORTS } from "../objects/resources.ts";
@@ -27,7 +28,7 @@ import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { DONE, ReconcileOutcome, type ReconcileResult } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import type { ClusterSetIps } from "./clusterset-ip-lookup.ts";
-import { DerivedServices, importOf, isDerivedName } from "./derived-service.ts";
+import { DerivedServices, derivedKey, importOf, isDerivedName } from "./derived-service.ts";
 import { ForeignDeletions } from "./foreign-deletions.ts";
 import { type ImportError, ImportErrors, nameConflict, refusedWrite } from "./import-errors.ts";
 import { ipsOfImport } from "./import-object.ts";
@@ -61,6 +62,8 @@ export class ServiceImportController {
   readonly #imports: ServiceImportWriter;
   readonly #selector: LocalSelector;
   readonly #slices: ImportSlices;
+  /** The services that were imported or had objects here at their last run. */
+  readonly #byNamespace = new KeyIndex();
 
   constructor(
     context: ControllerContext,
@@ -88,15 +91,14 @@ export class ServiceImportController {
   }
 
   /** Enqueues the services that are imported or have objects here. */
-  enqueueAll(isAffected: (service: ServiceName) => boolean = () => true): void {
-    const { imports, sliceIndex } = this.#context.informers;
+  enqueueAll(): void {
+    const { imports, services, sliceIndex } = this.#context.informers;
     const keys = new Set<string>(sliceIndex.imports());
     for (const { service } of this.#context.resolver.table.values()) keys.add(service);
     for (const { meta, isManaged } of imports.values()) if (isManaged) keys.add(keyOf(meta));
-    for (const service of this.#context.informers.managedServices())
+    for (const service of services.values())
       keys.add(isCopiedService(service) ? keyOf(service.meta) : (importOf(service) ?? ""));
-    for (const key of keys)
-      if (isServiceName(key) && isAffected(key)) this.queue.add(key, { priority: "background" });
+    for (const key of keys) if (isServiceName(key)) this.queue.add(key, { priority: "background" });
   }
 
   /** @param priorities services without an entry have the default priority */
@@ -138,7 +140,9 @@ export class ServiceImportController {
       for (const slice of [next, previous])
         if (slice !== undefined) this.#sliceChanged(slice, next === undefined);
     });
-    namespaces.onChange((namespace) => this.enqueueAll((service) => namespaceOf(service) === namespace));
+    namespaces.onChange((namespace) => {
+      for (const key of this.#byNamespace.keysOf(namespace)) this.queue.add(key, { priority: "background" });
+    });
     this.derived.families.onDualStack = () => this.enqueueAll();
     this.#context.local.dataPlane.onChange(() => this.enqueueAll());
   }
@@ -187,12 +191,24 @@ export class ServiceImportController {
     return imported.clusters.some(({ cluster }) => !written.has(cluster));
   }
 
+  /** Whether a service is imported or has objects here. */
+  #isKnown(service: ServiceName): boolean {
+    const { imports, services, sliceIndex } = this.#context.informers;
+    return (
+      this.#context.resolver.table.get(service) !== undefined ||
+      imports.get(service)?.isManaged === true ||
+      services.get(derivedKey(service))?.isManaged === true ||
+      sliceIndex.ofImport(service).length > 0
+    );
+  }
+
   async #reconcileAndRecord(
     service: ServiceName,
     signal: AbortSignal,
     priority: Priority,
   ): Promise<ReconcileResult> {
     const startMs = this.#context.clock.now();
+    this.#byNamespace[this.#isKnown(service) ? "add" : "delete"](namespaceOf(service), service);
     this.sliceCheck.reconciling(service);
     const result = await this.#reconcile(service, signal, priority);
     const imported = this.#context.resolver.table.get(service);

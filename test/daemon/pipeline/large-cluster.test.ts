@@ -35,13 +35,13 @@ function slice(namespace: string, service: string, address: string, name = servi
   };
 }
 
-test("events of Nodes, Namespaces, Services and slices read no whole cache of these kinds", async (t) => {
+test("events of Nodes, Namespaces, Services and slices read no whole cache", async (t) => {
   await using world = await World.begun();
   const { api } = world;
   for (const at of [0, 1, 2]) api.put("nodes", node(at));
   api.put(SLICES, slice("kube-system", "dns", "10.244.0.2"));
   await world.settle();
-  const scans = (["nodes", "namespaces", "services", "slices"] as const).map((kind) =>
+  const scans = (["nodes", "namespaces", "services", "slices", "imports"] as const).map((kind) =>
     t.mock.method(world.kubernetes.informers[kind], "values"),
   );
   api.put("nodes", node(1, "Unknown"));
@@ -55,7 +55,7 @@ test("events of Nodes, Namespaces, Services and slices read no whole cache of th
   assert.equal(world.kubernetes.local.ownerOf({ family: "IPv4", address: "10.244.3.9" }), "pods");
   assert.deepEqual(
     scans.map(({ mock }) => mock.callCount()),
-    [0, 0, 0, 0],
+    [0, 0, 0, 0, 0],
   );
 });
 
