@@ -302,7 +302,7 @@ const SETTINGS = {
     }),
   },
   lameduckSeconds: integer({
-    help: "How long DNS queries are still answered after SIGTERM.",
+    help: "How long DNS queries are still answered after SIGTERM. The leader also keeps working for the first 3 s of this time.",
     unit: "s",
     min: 0,
     max: 300,

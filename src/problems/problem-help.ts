@@ -138,7 +138,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   PeerSilent: ["The daemon of another cluster has stopped responding", PEER, CHECK_BOTH],
   PeerNotConnected: ["A member has not connected since this daemon started. Its last known state applies", PEER, CHECK_BOTH],
   PeerApiUnavailable: ["No replica of a connected peer has reached its API server for 30 s, so the peer routes by old data",
-    "Pause rollouts and node drains in all clusters until that API server is back"],
+    "Pause rollouts and node drains in all clusters until that API server is back", { ...READYZ, contexts: "peer" }],
   PeerLags: ["A connected peer has not acknowledged this cluster's changes, and routes by old data", THERE, CHECK_THERE],
   ChangesRefused: ["A peer refuses this cluster's changes, and routes by old data", THERE, CHECK_THERE],
   PeerNotFound: ["No daemon answers at a configured address",

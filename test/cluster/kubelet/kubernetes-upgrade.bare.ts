@@ -95,7 +95,7 @@ describe("an upgrade of Kubernetes in east", ON_REAL_NODES, () => {
         await sleep(OUTAGE_MS);
         const status = await shell.run("causeway status || true", west);
         t.diagnostic(status);
-        assert.match(status, /PeerApiUnavailable.*east.*Pause\s+rollouts/s);
+        assert.match(status, /PeerApiUnavailable.*east.*pause\s+rollouts/s);
       }
       await untilHealthy();
       await expectPropagation(traffic);
