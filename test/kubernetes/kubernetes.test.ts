@@ -283,7 +283,10 @@ test("Kubernetes keeps objects of users with the same name, and replaces them on
   await scene.ready();
   scene.removeExport(WEST, scene.service);
   await eventually(async () => assert.equal(await scene.import(), undefined));
-  await api.create(SERVICE_IMPORTS, { metadata: { namespace, name }, spec: { type: "Headless", ports: [] } });
+  await api.create(SERVICE_IMPORTS, {
+    metadata: { namespace, name },
+    spec: { type: "Headless", ports: [], ips: ["192.0.2.1"] },
+  });
   await sleep(100);
   scene.setExport(scene.cart(["10.2.0.1"]));
   await eventually(async () =>
