@@ -20,14 +20,16 @@ export interface ClientName {
 
 /** Also matches `jdbc:postgresql://`, and gRPC's `dns:///`, which `URL` reads as a path. */
 const SCHEME = /^[a-z][\w+.:-]*:\/\/+/;
+/** A target of xDS can name its port, as in `cart.shop:http`. */
+const PORT_NAME = /(?<=\.[^.]*):[a-z][a-z\d-]*$/;
 
 /** Removes all parts of a URL except its host and port, so that no message repeats a password. `NAMESPACE/NAME` stays as it is. */
 export function splitAddress(text: string): { readonly host: string; readonly port: number | undefined } {
   const lower = text.trim().toLowerCase();
   const isAddress = /^[^/]*[.:]/.test(lower);
-  // A password can have a slash that is not escaped. A path can have an @, but follows a host and a numeric port.
-  const authority = lower.replace(SCHEME, "").replace(/^(?![^:@/?#]*(:\d+)?[/?#])[^@]*(@[^@/?#]*)*@/, "");
-  const address = isAddress ? authority.replace(/[/?#;].*/s, "") : lower;
+  // A password can have a slash that is not escaped. A path or a property can have an @, but follows a host and a numeric port.
+  const authority = lower.replace(SCHEME, "").replace(/^(?![^:@/?#]*(:\d+)?[/?#;])[^@]*(@[^@/?#]*)*@/, "");
+  const address = isAddress ? authority.replace(/[/?#;].*/s, "").replace(PORT_NAME, "") : lower;
   const [, host = "", port] = /^(.*?)\.?(?::(\d{1,5}))?$/s.exec(address) ?? [];
   return { host, port: port === undefined ? undefined : Number(port) };
 }

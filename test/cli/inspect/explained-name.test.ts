@@ -95,7 +95,7 @@ const anySpelling = fc.record({
   start: fc.constantFrom("", "https://", "dns:///", "jdbc:postgresql://", "redis://user:p@ss@"),
   isUpper: fc.boolean(),
   dot: fc.constantFrom("", "."),
-  end: fc.constantFrom("", ":5432", "/a.b/@c", ":5432/orders?user=a@b"),
+  end: fc.constantFrom("", ":5432", "/a.b/@c", ":5432/orders?user=a@b", ":sql"),
 });
 
 test("explain agrees with the DNS server on each name below a service, in any spelling, and suggests only names that resolve", async (t) => {
