@@ -34,8 +34,3 @@ export function hasTerminal(): boolean {
 export function isInteractive(): boolean {
   return hasTerminal() && isatty(2);
 }
-
-/** Quotes a text if a shell would not read it as one literal word. */
-export function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}

@@ -1,6 +1,7 @@
 import { dirname, relative } from "node:path";
 import { CLI_COMMAND } from "../runtime/command-names.ts";
 import { table } from "../text/safe-text.ts";
+import { shellWord } from "../text/shell-word.ts";
 import type { Demo, RunningCluster } from "./demo.ts";
 import { DEMO_HOST } from "./ports.ts";
 import { CART_NAME } from "./requests/client-server.ts";
@@ -56,10 +57,10 @@ function clientOfNorth(clusters: readonly RunningCluster[]): string {
   return `http://${DEMO_HOST}:${north?.ports.client}/`;
 }
 
-/** The relative or the absolute path, whichever is shorter. */
+/** The relative or the absolute path, whichever is shorter, quoted for a shell. */
 export function shownPath(file: string): string {
   const fromHere = relative(process.cwd(), file);
-  return fromHere.length < file.length ? fromHere : file;
+  return shellWord(fromHere.length < file.length ? fromHere : file);
 }
 
 function clusterTable(clusters: readonly RunningCluster[]): string {

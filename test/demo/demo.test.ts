@@ -56,6 +56,10 @@ test("shownPath returns the shorter of the relative and the absolute path", () =
   assert.equal(shownPath("/etc/kubeconfig"), "/etc/kubeconfig");
 });
 
+test("shownPath quotes a path with a space, so that the printed rm deletes no other file", () => {
+  assert.equal(shownPath("/my demo/power"), "'/my demo/power'");
+});
+
 test("startDemo brings the CRDs of a kept state up to date", async () => {
   const key = { name: "clustersetmembers.causeway.dev" };
   const first = await start({ keepState: true });

@@ -1,5 +1,5 @@
 import type { Severity } from "../../model/problems.ts";
-import { shellWord } from "../output.ts";
+import { shellWord } from "../../text/shell-word.ts";
 import type { Health } from "./health.ts";
 
 export const MARKS: Readonly<Record<Health, string>> = { ok: "✓", warning: "!", critical: "✗", unknown: "?" };

@@ -1,9 +1,9 @@
 /** A NetworkPolicy that admits an application selects it by labels, which the test pods do not have. */
 import { matchesSelector } from "../../embedded-kubernetes/api/selectors.ts";
 import { fields, items } from "../../text/json.ts";
+import { shellWord } from "../../text/shell-word.ts";
 import type { Line } from "../common/printer.ts";
 import type { Session } from "../common/session.ts";
-import { shellWord } from "../output.ts";
 import { type ProbeSpec, RUN_LABEL, SERVICE_PORT } from "./probe-objects.ts";
 import type { Site } from "./sites.ts";
 
