@@ -11,7 +11,7 @@ import { isInPod, watchList } from "./watch-list.ts";
 
 const TABLE_INTERVAL_MS = 250;
 const HANDSHAKES_INTERVAL_MS = 1_000;
-/** The agent exits after this many failures in a row, so that its pod shows the fault. */
+/** The agent exits after this many failures of `nft` in a row, so that its pod shows the fault. Resets work without `conntrack`. */
 const MAX_FAILURES = 10;
 
 const stop = new AbortController();
@@ -24,14 +24,14 @@ async function runAgent(): Promise<void> {
   await handshakes.findAddresses(); // Shows that `conntrack` works.
   const tasks = [
     watchList(list, stop.signal),
-    repeat(TABLE_INTERVAL_MS, () => table.update(list.addresses, systemClock.now())),
+    repeat(TABLE_INTERVAL_MS, () => table.update(list.addresses, systemClock.now()), MAX_FAILURES),
     repeat(HANDSHAKES_INTERVAL_MS, () => handshakes.delete(list.addresses)),
   ];
   await Promise.all(tasks.map((task) => task.catch(fail)));
   await table.close();
 }
 
-async function repeat(intervalMs: number, step: () => Promise<void>): Promise<void> {
+async function repeat(intervalMs: number, step: () => Promise<void>, maxFailures?: number): Promise<void> {
   let failures = 0;
   while (!stop.signal.aborted) {
     try {
@@ -39,7 +39,7 @@ async function repeat(intervalMs: number, step: () => Promise<void>): Promise<vo
       failures = 0;
     } catch (error) {
       failures += 1;
-      if (failures === MAX_FAILURES) throw error;
+      if (failures === maxFailures) throw error;
       log("warn", { error: messageOf(error) }, "cannot apply the list of failed addresses");
     }
     await systemClock.sleep(intervalMs, stop.signal);

@@ -28,7 +28,8 @@ function expiringAfter(seconds: number): string {
 }
 
 function rulesOf({ ip, type, ttl }: Family): string {
-  const connection = `${ip} saddr . tcp sport . ${ip} daddr`;
+  // With IPVS, a packet passes the hooks before and after its translation. It must not look like a retransmission.
+  const connection = `ct original ${ip} saddr . tcp sport . ct original ${ip} daddr`;
   const toListed = `ct reply ${ip} saddr @listed_${ip} ct direction original`;
   // From a pod's kind of device, not yet routed, and not to a node port.
   const fromLocalPod = `meta iifkind { "veth", "bridge" } ${ip} ${ttl} { 64, 127, 255 } fib daddr . iif type != local`;
@@ -58,7 +59,8 @@ function rulesOf({ ip, type, ttl }: Family): string {
   }
   chain output_${ip} {
     type filter hook output priority -140;
-    ${toListed} goto request_${ip}
+    # IPVS also sends forwarded packets through this hook.
+    ${toListed} fib saddr type local goto request_${ip}
   }`;
 }
 

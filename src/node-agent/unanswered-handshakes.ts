@@ -61,7 +61,7 @@ async function deleteEntriesOf(address: string): Promise<number> {
   try {
     return endpointsIn(await runProgram("conntrack", ["--delete", "--reply-src", address, ...FILTER])).length;
   } catch (error) {
-    if (messageOf(error).includes(" 0 flow entries")) return 0; // They have just expired.
+    if (/ 0 flow entries|doesn't exist/.test(messageOf(error))) return 0; // They have just expired.
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 import { describe, test } from "node:test";
 import type { Variant } from "./rig/network.ts";
 import { play } from "./rig/play.ts";
-import { DEAD, stoppedBy, WRONG } from "./rig/scenes.ts";
+import { DEAD, SEEN_TWICE, stoppedBy, WRONG } from "./rig/scenes.ts";
 
 const VARIANTS: Readonly<Record<string, Variant>> = {
   "behind a bridge": { hasBridge: true },
@@ -14,6 +14,7 @@ describe("node agent", { concurrency: 4 }, () => {
     test(`dead, ${name}`, (t) => play(t, DEAD, variant));
     test(`wrong, ${name}`, (t) => play(t, WRONG, variant));
   }
+  test("a packet that passes the rules twice is no retransmission", (t) => play(t, SEEN_TWICE));
   for (const signal of ["SIGKILL", "SIGSTOP"] as const)
     test(`resets nothing 10 s after ${signal}`, (t) => play(t, stoppedBy(signal)));
 });

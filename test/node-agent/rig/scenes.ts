@@ -152,6 +152,21 @@ export const WRONG: Scene = {
   ],
 };
 
+/** IPVS sends a packet through the hooks again after translating it. Not every kernel has IPVS, so an added hook does that here. */
+export const SEEN_TWICE: Scene = {
+  seconds: 7,
+  steps: {
+    5: ({ node }) =>
+      node.nft(
+        "add chain inet causeway again { type filter hook forward priority 0; }",
+        ...FAMILIES.map(
+          ({ ip }) => `add rule inet causeway again ${ip} daddr @listed_${ip} goto request_${ip}`,
+        ),
+      ),
+  },
+  cases: [{ name: "an idle client", client: idleUntil(6), server: 10, expected: "works" }],
+};
+
 /** The agent gets a signal in a power loss. The client's retransmission that would be reset comes about 11 s later. */
 export function stoppedBy(signal: NodeJS.Signals): Scene {
   return {
