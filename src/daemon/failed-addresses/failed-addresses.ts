@@ -6,7 +6,7 @@ import { runInTurns } from "../../runtime/event-loop.ts";
 import type { Resolver } from "../resolver.ts";
 import { findNeededAddresses, findReadyAddresses, findSilentAddresses } from "./service-addresses.ts";
 
-/** How long an address stays listed once its endpoint is deleted or not ready. Idle pools still have connections to it. */
+/** How long an address stays listed once its endpoint is deleted, expired or not ready. Idle pools still have connections to it. */
 const WITHDRAWN_MS = 20 * 60_000;
 
 /** The listed addresses. One whose endpoint has been withdrawn has the time at which it leaves (wall clock). */
@@ -45,7 +45,8 @@ export class FailedAddresses {
     await forEachInTurns([...this.#changed], (service) => this.#updateService(service));
     const listed = new Map<string, number | undefined>();
     if (this.#sources.resolver.pause === undefined) {
-      await forEachInTurns([...this.#silent.keys()], (service) => this.#addSilent(service, listed));
+      const newestFirst = [...this.#silent.keys()].reverse();
+      await forEachInTurns(newestFirst, (service) => this.#addSilent(service, listed));
       this.#addWithdrawn(listed, wallMs);
     }
     this.#listed = listed;

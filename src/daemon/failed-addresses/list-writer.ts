@@ -18,6 +18,8 @@ import { type AddressSources, FailedAddresses, type Listed } from "./failed-addr
 /** Every node receives each write, so the list changes at most once in this time. */
 const INTERVAL_MS = 1_000;
 const RENEW_MS = 30_000;
+/** While addresses are listed, an update waits only this long for urgent writes, because it may remove some. */
+const MAX_REMOVAL_WAIT_MS = 2_000;
 const BACKOFF = { initialMs: INTERVAL_MS, maxMs: 16_000 } as const;
 
 /** Keeps the ConfigMap of the node agents up to date while this replica is the leader. */
@@ -96,7 +98,8 @@ export class ListWriter implements Disposable {
   async #waitForUrgentWrites(): Promise<void> {
     const { clock, kubernetes } = this.#context;
     const { signal } = this.#stop;
-    const latestMs = clock.now() + URGENT_WAIT.maxMs;
+    const latestMs =
+      clock.now() + (this.#written?.addresses === "" ? URGENT_WAIT.maxMs : MAX_REMOVAL_WAIT_MS);
     while (kubernetes.limiter.hasUrgentKeys && clock.now() < latestMs && !signal.aborted)
       await clock.sleep(URGENT_WAIT.intervalMs, signal);
   }

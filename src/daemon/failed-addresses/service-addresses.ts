@@ -22,7 +22,7 @@ export function findSilentAddresses(
   brokenPaths: ReadonlySet<ClusterId>,
 ): readonly string[] {
   return clusters.flatMap((cluster) => {
-    if (cluster.own) return [];
+    if (cluster.own || isExpired(cluster)) return [];
     const isPathBroken = brokenPaths.has(cluster.cluster);
     const isSilent = ({ failure, isCovered }: ImportedEndpoint) =>
       isSilentCluster(cluster, isPathBroken)
@@ -34,7 +34,7 @@ export function findSilentAddresses(
 
 function isSilentCluster({ eligibility, verdict }: ImportedCluster, isPathBroken: boolean): boolean {
   const kind = eligibility?.kind;
-  if (kind === "unreachable" || kind === "expired") return verdict !== "left";
+  if (kind === "unreachable") return verdict !== "left";
   // This kind hides the state of the old primary's cluster.
   if (kind === "notPrimary") return verdict === "unreachable" || isPathBroken;
   return kind === "unresponsive" && isPathBroken;
@@ -57,5 +57,12 @@ export function findNeededAddresses(imported: ImportedService): readonly string[
 }
 
 export function findReadyAddresses({ clusters }: ImportedService): readonly string[] {
-  return clusters.flatMap((cluster) => addressesOf(cluster, ({ endpoint }) => endpoint.ready));
+  return clusters.flatMap((cluster) =>
+    isExpired(cluster) ? [] : addressesOf(cluster, ({ endpoint }) => endpoint.ready),
+  );
+}
+
+/** The endpoints of such a cluster count as deleted, so that they do not stay listed without end. */
+function isExpired({ eligibility }: ImportedCluster): boolean {
+  return eligibility?.kind === "expired";
 }

@@ -137,6 +137,23 @@ test("a withdrawn endpoint stays listed for 20 minutes, also after a restart, un
   await scene.expectAfter(15, []);
 });
 
+test("the pods of a dead cluster leave the list 20 minutes after they have expired", async () => {
+  await using scene = await ListScene.start({ hasChecks: false });
+  scene.cutGossip(WEST);
+  await scene.expectAfter(34 * 60, WEST_ADDRESSES);
+  await scene.expectAfter(2 * 60, []);
+});
+
+test("a new list waits for urgent writes, but a removal only briefly", async () => {
+  await using scene = await ListScene.start({ hasChecks: false });
+  Object.defineProperty(scene.daemon!.kubernetes.limiter, "hasUrgentKeys", { value: true });
+  scene.cutGossip(WEST);
+  await scene.expectAfter(25, []);
+  await scene.expectAfter(10, WEST_ADDRESSES);
+  scene.restoreGossip(WEST);
+  await scene.expectAfter(4, []);
+});
+
 test("the leader writes at most once a second, and renews only a list that is not empty", async () => {
   await using scene = await ListScene.start({ hasChecks: false });
   const takeGaps = () => {
