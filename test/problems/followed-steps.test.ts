@@ -1,0 +1,41 @@
+/** The tests in `clients/steps/` take the steps of problems. This file lists the steps that they leave out, and why. */
+import assert from "node:assert/strict";
+import { globSync, readFileSync } from "node:fs";
+import { test } from "node:test";
+import { PROJECT } from "../../deploy/release/project.ts";
+import { PROBLEMS } from "../../src/model/problems.ts";
+
+const NOT_FOLLOWED: Readonly<Record<string, string>> = {
+  "it repairs pods, nodes or the network": `PathBroken NoReachableEndpoint FailedEndpointsInUse AttachedServiceDown Isolated
+    OnlyTerminating PathNotVerified UnusedPathBroken EndpointsUnreachable EndpointsSilent NodeProxyDown NodeDown
+    NodeCheckInconclusive PeerSilent PeerNotConnected ReturnToFewPods PortUnused NodeCheckBlocked CertificateNotYetValid`,
+  "it repairs the API server, or stops another program": `WrongEndpoints ImportRefused DnsNotSynced ApiUnavailable NoSequencer
+    NotNumbered EndpointsMissing Pending KindNotWatched WatchUnreliable ObjectDeleted Contested OtherController PeerApiUnavailable`,
+  "it changes only the user's Service or client": `IPFamilyNotSupported PartlyAttached NodeLocalElsewhere PublicAddress
+    DnsRecordsOmitted TypeConflict SessionAffinityConflict SessionAffinityConfigConflict InternalTrafficPolicyConflict
+    TrafficDistributionConflict IPFamilyConflict XdsUpdateRejected XdsTargetUnknown ImportsIgnored`,
+  "it only waits, or looks for a cause": `Starting KindUnknown OptionalKindAbsent PeerLags ChangesRefused NoStream RefusedByPeer
+    NotAdmitted TooManyConnections WrongCertificate NoHttp2 HandshakeFailed HandshakeOvertaken HandshakeTimeout NoCertificate`,
+  "it changes the daemon's ConfigMap, Deployment or installation, which the demo lacks": `DnsSelfCheckFailed DuplicateClusterId
+    RevocationsLost ObjectsHeld KindForbidden KindAbsent GossipServiceMissing ConfigChanged ClusterIdChanged DataPlaneUnknown
+    PeerNotFound RegionMissing WrongCluster WrongClusterset MemoryFull XdsNotListening XdsClientRefused OutsideDnsDown
+    OutsideNotPublished TermNotStored ExportHeld`,
+  "it changes the Secrets with certificates, which the demo lacks": `KeyStolen CertificateExpires CertificateProblem
+    TrustBundleExpires CaKeyLost BadCertificate CertificateExpired CertificateTooOld CertificateUnknown UntrustedAuthority`,
+  "it needs a cluster DNS, a tunnel, load balancers or Istio": `ClusterDnsNotForwarding ClusterDnsNotVerified PodRangesOverlap
+    OutsideNoAddress ServiceEntryNotWritten`,
+  "it needs a faulty peer, or another version of a daemon or CRD": `BadSignature Equivocation ShutOut FrameTooLarge TooManyFrames
+    TooManyHeads TooManyPieces TooManySignatures TooManyStreams CompressedFrames FrameInvalid HeadInvalid ProtocolUnsupported
+    ProtocolViolation RecordInvalid RepairFailed RootMismatch DrainIgnored Invalid`,
+  "it needs more or larger objects than the demo holds":
+    "DnsTableFull ExportLimitExceeded InvalidExport OverQuota TooManyMembers",
+  "its report stays for minutes after the repair": "EpochTooLow Rollback",
+};
+
+test("a test takes the step of each problem, unless there is a reason", (t) => {
+  const sources = globSync(`${PROJECT}test/clients/steps/*.ts`).map((path) => readFileSync(path, "utf8"));
+  const followed = new Set(sources.join().match(/(?<=code: ")\w+/g));
+  const others = Object.values(NOT_FOLLOWED).flatMap((codes) => codes.split(/\s+/));
+  assert.deepEqual([...followed, ...others].sort(), Object.keys(PROBLEMS).sort());
+  t.diagnostic(`${followed.size} steps are followed, and ${others.length} are not`);
+});
