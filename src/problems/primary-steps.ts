@@ -76,8 +76,9 @@ export function switchoverSteps(service: ServiceName, cluster: string): readonly
   return inOrder(
     `A drain does not move the primary of ${service}. To move it, take these steps`,
     { advice: `First ${stopWritesText(cluster)}` },
-    { advice: "Make another copy writable" },
+    { advice: "Wait until another copy has replicated everything, and make it writable" },
     promotionStep("Promote it", service, CHOSEN),
+    { advice: keepStoppedText(cluster, "the new primary") },
   );
 }
 
@@ -93,7 +94,7 @@ export function reunionSteps(
     {
       advice: `Stop the copy in ${former}, and close the connections there. Save its data, which may have writes that ${cluster} lacks`,
     },
-    ...(cutOff.length > 0 ? [{ advice: contact }] : []),
+    { advice: contact },
     promotionStep(`Confirm that all clusters use ${cluster}`, service, cluster),
     { advice: keepStoppedText(former, cluster) },
   );
@@ -105,7 +106,11 @@ export function choiceSteps(service: ServiceName): readonly PrimaryStep[] {
     `Several copies of ${service} may have accepted writes. To keep one, take these steps`,
     { advice: "Choose the copy that you promoted last. If in doubt, compare their data" },
     { advice: `Then ${stopWritesText("all others")}` },
-    promotionStep("Promote the chosen copy, with the contexts of all clusters", service, CHOSEN),
+    promotionStep(
+      "Promote the chosen copy, and add the context of each cluster that this command lacks",
+      service,
+      CHOSEN,
+    ),
   );
 }
 

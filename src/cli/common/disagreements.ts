@@ -88,7 +88,7 @@ function comparePrimaries(own: PolicyView, views: readonly PolicyView[]): readon
   });
 }
 
-/** @returns undefined if the highest term is tied or cleared, or if a revoked cluster could have invented it */
+/** @returns undefined if the highest term is tied, cleared or refused, or if a revoked cluster could have invented it */
 function findNewestPromotion(service: string, views: readonly PolicyView[]): NewestPromotion | undefined {
   const all = views.map((view) => ({ ...view, ...view.primaries.get(service)! }));
   const term = Math.max(...all.map((each) => each.term ?? 0));
@@ -104,6 +104,8 @@ function findNewestPromotion(service: string, views: readonly PolicyView[]): New
     (each) =>
       each.outOfContact.has(cluster) || followers.every(({ outOfContact }) => outOfContact.has(each.cluster)),
   );
+  // A cluster with contact has received the term, and has a reason to refuse it.
+  if (cutOff.length === 0) return undefined;
   return {
     cluster,
     term,

@@ -36,7 +36,7 @@ export function grantLine(problem: Problem, grant: MissingGrant, context: string
 }
 
 /** Whether a cluster has contact with at most half of the members. Unlike `Isolated`, this holds from the start of its daemon. */
-export function isCutOff({ peers }: Pick<StatusDocument, "peers">): boolean {
+function isCutOff({ peers }: Pick<StatusDocument, "peers">): boolean {
   return 2 * peers.filter(isOutOfContact).length > peers.filter(isMember).length;
 }
 

@@ -17,7 +17,7 @@ import type { Line } from "../common/printer.ts";
 import { type Answer, answerLines, type Session } from "../common/session.ts";
 import { MARKS, markOf } from "../common/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
-import { grantLine, isCutOff, listRefusals, listSilentStandbys } from "./explain-members.ts";
+import { grantLine, listRefusals, listSilentStandbys } from "./explain-members.ts";
 import { type KnownFacts, type NameProblem, resolveOperand } from "./explained-name.ts";
 import { findNameProblem, suggestNextStep } from "./local-service.ts";
 import { type NamespaceReport, reportService, serviceLines } from "./namespace-report.ts";
@@ -161,11 +161,9 @@ function withOtherPrimaries(
   const silentStandbys = listSilentStandbys(status, report.explanation).filter(
     (id) => !views.some(({ cluster }) => cluster === id),
   );
-  // After an ordinary failover, the former primary is silent too. So only the smaller side of a partition gets a warning.
-  const isInDoubt = silentStandbys.length > 0 && isCutOff(status);
   return {
     ...report,
-    health: worstOf([report.health, ...added.map(healthOf), isInDoubt ? "warning" : "ok"]),
+    health: worstOf([report.health, ...added.map(healthOf)]),
     problems: [...added, ...report.problems],
     causes: [...added, ...report.causes],
     ...(silentStandbys.length > 0 && { silentStandbys }),
@@ -253,8 +251,10 @@ function daemonLines(
     "explanation" in report ? explanationLines(report.explanation, problems) : [report.notImported];
   // Each refused export has a line.
   const [first, ...reasons] = summary.split("\n");
+  // A doubt removes the tick, but not the exit status 0: after a correct failover, the former primary is silent too.
+  const mark = MARKS[worstOf([report.health, report.silentStandbys ? "warning" : "ok"])];
   return [
-    `${MARKS[report.health]} ${report.context}: ${first}`,
+    `${mark} ${report.context}: ${first}`,
     ...reasons.map((line) => `  ${line}`),
     ...problems.map(
       (problem) =>

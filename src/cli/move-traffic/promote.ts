@@ -78,7 +78,7 @@ export const command: Command = defineCommand({
       if (replaced !== "" && (plan.obstacles.length === 0 || values.force))
         output.progress(
           `1. First ${stopWritesText(replaced)}: Causeway does not fence.`,
-          `2. Make the copy in ${to} writable.`,
+          `2. Let the copy in ${to} replicate all that it can, and make it writable.`,
           ...(values["dry-run"] ? [] : ["This command does not wait for these steps."]),
           "",
         );

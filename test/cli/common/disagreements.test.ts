@@ -137,13 +137,14 @@ test("findDisagreements compares the primaries, and counts a cluster without one
     assert.partialDeepStrictEqual(findDisagreements(view, views), [{ severity: "critical", message }]);
 });
 
-test("findDisagreements names the newest promotion, unless it is tied, cleared, or that of a revoked cluster", () => {
-  const east = viewOf(EAST, undefined, { promotion: { term: 1, cluster: EAST } });
-  const newestOf = (own: typeof east, promotion: Promotion) =>
+test("findDisagreements names the newest promotion, unless it is tied, cleared, refused, or that of a revoked cluster", () => {
+  const connected = viewOf(EAST, undefined, { promotion: { term: 1, cluster: EAST } });
+  const east = { ...connected, outOfContact: new Set([WEST]) };
+  const newestOf = (own: typeof connected, promotion: Promotion) =>
     findDisagreements(own, [own, viewOf(WEST, undefined, { promotion })])[0]!.newestPromotion;
   const second = { term: 2, cluster: WEST };
-  assert.deepEqual(newestOf(east, second), { ...second, formerPrimaries: [EAST], cutOff: [] });
-  assert.deepEqual(newestOf({ ...east, outOfContact: new Set([WEST]) }, second)?.cutOff, [EAST]);
+  assert.deepEqual(newestOf(east, second), { ...second, formerPrimaries: [EAST], cutOff: [EAST] });
+  assert.equal(newestOf(connected, second), undefined);
   assert.equal(newestOf(east, { ...second, term: 1 }), undefined);
   assert.equal(newestOf(east, { ...second, isCleared: true }), undefined);
   assert.equal(newestOf({ ...east, revoked: new Set([WEST]) }, second), undefined);

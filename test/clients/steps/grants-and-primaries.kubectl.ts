@@ -197,7 +197,7 @@ follow({
     await explainAfter("Next, keep only", printed);
     const oneSide = await awaitCommand(
       `explain ${service} --context east`,
-      1,
+      0,
       /^! east/,
       /may have been promoted: west/,
     );
