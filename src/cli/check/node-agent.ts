@@ -32,7 +32,7 @@ export async function checkNodeAgent(
     : readOptionalApi<DaemonSet>(kubectl, AGENT_PATH));
   const incomplete = (message: string) => [{ ...WARNING, message, ...commands.setNodeAgent("on") }];
   if (agent === undefined) return isConfigured ? incomplete(`DaemonSet ${NODE_AGENT_NAME} is missing`) : [];
-  if (isConfigured === false && !(await hasFlag(daemon)))
+  if (isConfigured === false)
     return incomplete(
       "the node agent has no effect, because the daemon lacks the setting nodeAgent.namespace",
     );
@@ -48,18 +48,14 @@ export async function checkNodeAgent(
 
 /** @returns undefined if the daemon's ConfigMap cannot be read */
 async function hasSetting({ kubectl, namespace }: DaemonClient): Promise<boolean | undefined> {
-  const configMap = await readOptionalApi<ConfigMap>(
-    kubectl,
-    `/api/v1/namespaces/${namespace}/configmaps/causeway`,
-  );
+  const [configMap, deployment] = await Promise.all([
+    readOptionalApi<ConfigMap>(kubectl, `/api/v1/namespaces/${namespace}/configmaps/causeway`),
+    readOptionalApi<Deployment>(kubectl, `/apis/apps/v1/namespaces/${namespace}/deployments/causeway`),
+  ]);
+  // The kustomize component passes the setting as a flag.
+  if (/node[-_]agent[-_]namespace/i.test(JSON.stringify(deployment?.spec ?? {}))) return true;
   const settings = parseDocument(configMap?.data?.["daemon.yaml"] ?? "");
   return configMap && readSetting(settings, "nodeAgent.namespace") === NODE_AGENT_NAME;
-}
-
-/** The kustomize component passes the setting as a flag. */
-async function hasFlag({ kubectl, namespace }: DaemonClient): Promise<boolean> {
-  const deployment = await kubectl.get<Deployment>("deployment", "causeway", namespace);
-  return /node[-_]agent[-_]namespace/i.test(JSON.stringify(deployment?.spec.template ?? {}));
 }
 
 function checkReadiness(agent: DaemonSet, pods: readonly Replica[], commands: CommandsToCopy): CheckFinding {

@@ -24,13 +24,7 @@ import { type InstallOptions, type InstallPlan, planInstallation } from "./insta
 import { findObject, type Installation, readAfterDeletions, readInstallation } from "./installation.ts";
 import { internalAnnotations, loadBalancerLines } from "./load-balancer.ts";
 import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
-import {
-  hasAgentNamespace,
-  planNodeAgent,
-  removeNodeAgent,
-  waitForAgentDeletion,
-  waitForNodeAgent,
-} from "./node-agent.ts";
+import { findAgentToDelete, planNodeAgent, waitForAgentDeletion, waitForNodeAgent } from "./node-agent.ts";
 import { readExpectedAddresses, readPublished } from "./published-identity.ts";
 import { findPullSecretFault, parsePullSecret, removePullSecrets } from "./pull-secret.ts";
 import { refuseOwned } from "./refuse-owned.ts";
@@ -166,9 +160,10 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   );
   if (options.pullSecrets?.length === 0) await removePullSecrets(daemon, found);
   output.progress(`✓ CRDs, permissions and daemon applied for cluster "${plan.clusterId}": ${plan.image}`);
-  if (options.nodeAgent === "off" && (await hasAgentNamespace(kubectl.api))) {
-    await removeNodeAgent(kubectl.api);
-    output.progress("✓ node agent deleted, with its namespace");
+  const agentPath = options.nodeAgent === "off" ? await findAgentToDelete(kubectl.api) : undefined;
+  if (agentPath !== undefined) {
+    await kubectl.api.delete(agentPath);
+    output.progress("✓ node agent deleted");
   }
   output.progress(
     ...[...plan.kept, ...agent.kept].map((field) => `- kept your change of ${field}`),

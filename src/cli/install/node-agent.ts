@@ -2,7 +2,7 @@
 import { Document } from "yaml";
 import { NODE_AGENT_NAME } from "../../model/node-agent.ts";
 import { NODE_AGENT_FILE, readManifests } from "../../setup/deploy-files.ts";
-import { ApiRefusal, type ObjectApi } from "../../setup/object-api.ts";
+import type { ObjectApi } from "../../setup/object-api.ts";
 import type { DaemonSet, KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { AGENT_PATH, agentReadiness } from "../common/agent-readiness.ts";
@@ -84,17 +84,12 @@ function isRolledOut(agent: DaemonSet): boolean {
   );
 }
 
-/** Whether the agent's namespace exists with the label of the manifest. False if the user may not read it. */
-export async function hasAgentNamespace(api: ObjectApi): Promise<boolean> {
-  try {
-    return (await api.get(NAMESPACE_PATH))?.metadata.labels?.["causeway.dev/component"] === "node-agent";
-  } catch (error) {
-    if (error instanceof ApiRefusal && error.status === 403) return false;
-    throw error;
-  }
-}
-
-/** The namespace has all objects of the agent. Each agent deletes its rules when its pod ends. */
-export function removeNodeAgent(api: ObjectApi): Promise<void> {
-  return api.delete(NAMESPACE_PATH);
+/**
+ * Finds the object whose deletion removes the agent: its namespace, or only the DaemonSet if the user has created the namespace.
+ * @returns its path; undefined without an agent
+ */
+export async function findAgentToDelete(api: ObjectApi): Promise<string | undefined> {
+  const namespace = await api.get(NAMESPACE_PATH);
+  if (namespace?.metadata.labels?.["causeway.dev/component"] === "node-agent") return NAMESPACE_PATH;
+  return namespace && (await api.get(AGENT_PATH)) && AGENT_PATH;
 }

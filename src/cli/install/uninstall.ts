@@ -37,7 +37,7 @@ import { isInteractive } from "../output.ts";
 import { removePolicy } from "./admission-policy.ts";
 import { refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { attachedLossLines, confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
-import { hasAgentNamespace, removeNodeAgent } from "./node-agent.ts";
+import { findAgentToDelete } from "./node-agent.ts";
 import { savePullSecrets } from "./pull-secret.ts";
 import { refuseOwned } from "./refuse-owned.ts";
 import { rejoinCommand } from "./rejoin.ts";
@@ -84,7 +84,7 @@ interface UninstallOptions {
   readonly namespace: string;
   readonly isHook: boolean;
   readonly withCrds: boolean;
-  readonly withNodeAgent: boolean;
+  readonly agentPath: string | undefined;
 }
 
 type Step = readonly [description: string, perform: () => Promise<unknown>];
@@ -127,7 +127,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
       namespace,
       isHook,
       withCrds: values.crds,
-      withNodeAgent: !isHook && (await hasAgentNamespace(api)),
+      agentPath: isHook ? undefined : await findAgent(output, api),
     },
   );
   const imports = await listImports(api);
@@ -184,6 +184,14 @@ function unfinishedLines(
   ];
 }
 
+/** An installation without the agent needs no right to its namespace, so a failure is only reported. */
+function findAgent(output: Printer, api: ObjectApi): Promise<string | undefined> {
+  return findAgentToDelete(api).catch((error: unknown) => {
+    output.progress(`! The node agent stays, if there is one: ${messageOf(error)}`);
+    return undefined;
+  });
+}
+
 async function readOwnMember(api: ObjectApi): Promise<Member | undefined> {
   return findOwnMember(await api.list<Member>(CLUSTERSET_MEMBERS));
 }
@@ -202,7 +210,7 @@ function planSteps(
   { own, deployment }: { readonly own: Member | undefined; readonly deployment: Deployment | undefined },
   options: UninstallOptions,
 ): readonly Step[] {
-  const { isHook, drainSeconds, namespace } = options;
+  const { isHook, drainSeconds, namespace, agentPath } = options;
   const steps: Step[] = [];
   if (own && deployment)
     steps.push([
@@ -225,8 +233,7 @@ function planSteps(
     "Delete the imported Services, EndpointSlices and ServiceImports",
     () => deleteImports(session, api),
   ]);
-  if (options.withNodeAgent)
-    steps.push(["Delete the node agent, with its namespace", () => removeNodeAgent(api)]);
+  if (agentPath) steps.push(["Delete the node agent", () => api.delete(agentPath)]);
   if (own) steps.push(["Reset spec.leave for a later installation", () => setLeave(api, own, null)]);
   if (!isHook)
     steps.push([

@@ -20,10 +20,10 @@ test("check counts the nodes of the agent, and warns if the DaemonSet or the dae
   cluster.answer("/daemonsets/", READY);
   await check(1, /! NodeAgent: .* lacks the setting.*\n +repair: .* install --node-agent on/);
   const containers = [{ args: ["--node-agent-namespace=causeway-node-agent"] }];
-  cluster.answer("get deployment causeway ", { spec: { template: { spec: { containers } } } });
-  await check(0, /✓ the node agent is ready on 2 of 2 nodes/);
-  cluster.answer("/configmaps/causeway", SETTINGS);
+  cluster.answer("/deployments/causeway", { spec: { template: { spec: { containers } } } });
   await check(1, /! NodeAgent: DaemonSet causeway-node-agent is missing/);
+  cluster.answer("get daemonset", READY);
+  await check(0, /✓ the node agent is ready on 2 of 2 nodes/);
 });
 
 test("check names the nodes on which the agent fails or has an old kernel", async () => {

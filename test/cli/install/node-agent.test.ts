@@ -32,7 +32,7 @@ test("install adds the node agent only on request, keeps it with the user's chan
     "…",
   );
   assert.partialDeepStrictEqual(east.objects.get(AGENT), withPod({ containers: [{ image: "causeway:2" }] }));
-  await east.expect(OFF, 0, "…", "✓ node agent deleted, with its namespace", "…");
+  await east.expect(OFF, 0, "…", "✓ node agent deleted", "…");
   assertNoTrace(east);
 });
 
@@ -79,11 +79,12 @@ test("install reports the node agent as ready only when its rollout has finished
   }
 });
 
-test("uninstall deletes the agent's namespace, but not another one with that name", async (t) => {
+test("uninstall deletes the agent's namespace, or only its DaemonSet in a namespace of the user", async (t) => {
   const east = new MemoryCluster(t);
   east.put(NAMESPACE);
+  east.put(AGENT, { metadata: { namespace: "causeway-node-agent" } });
   for (const command of ["uninstall --yes", OFF]) await east.expect(command, 0, "…");
-  assert.ok(east.objects.has(NAMESPACE));
+  assert.ok(east.objects.has(NAMESPACE) && !east.objects.has(AGENT));
   await east.expect(ON, 0, "…");
   east.whileWaiting = [() => east.objects.delete("Deployment/causeway")];
   await east.expect("uninstall --yes", 0, "…", "4. Delete the node agent…", "…");

@@ -87,7 +87,7 @@ const SCENES: readonly Scene[] = [
     async prepare(undo) {
       for (const name of [CART, `${CART}-headless`]) {
         await east.api.delete(resourcePath("serviceexports", SHOP, name));
-        undo.defer(async () => void (await east.export(SHOP, name)));
+        undo.defer(() => east.export(SHOP, name));
       }
     },
     async play() {
