@@ -123,8 +123,14 @@ export function findRoots(problems: readonly Problem[], self: string): (problem:
               ),
         ),
     );
+  // Stopping a former primary is a step for SecondPrimary, and no new fault.
+  const divisionOf = ({ service, failedPrimary }: Problem): Problem | undefined => {
+    const divided = bySubject.get(`SecondPrimary ${service}`);
+    const former = divided?.newestPromotion?.formerPrimaries;
+    return failedPrimary && former?.includes(failedPrimary.cluster) ? divided : undefined;
+  };
   const rootOf = (problem: Problem): Problem => {
-    const [cause] = causesOf(problem);
+    const cause = divisionOf(problem) ?? causesOf(problem)[0];
     return cause === undefined ? problem : rootOf(cause);
   };
   return rootOf;

@@ -88,14 +88,18 @@ export function reunionSteps(
   { cluster, term, formerPrimaries, cutOff }: NewestPromotion,
 ): readonly PrimaryStep[] {
   const former = listText(formerPrimaries) || "each other cluster";
-  const contact = `Restore the contact between ${listText(cutOff)} and ${cluster}. Until then, clients in ${listText(cutOff)} fail, and no promotion can move them`;
+  const contact = `Restore the contact between ${listText(cutOff)} and the other clusters. Until then, clients in ${listText(cutOff)} fail, and no promotion can move them. Do not start the stopped copy to end NothingReady there`;
   return inOrder(
     `The newest promotion of ${service} is that of ${cluster}, with term ${term}. Keep the copy in ${cluster}, and take these steps`,
     {
-      advice: `Stop the copy in ${former}, and close the connections there. Save its data, which may have writes that ${cluster} lacks`,
+      advice: `Stop the copy in ${former}, and close the connections there. Do not delete its data, which may have writes that ${cluster} lacks`,
     },
     { advice: contact },
-    promotionStep(`Confirm that all clusters use ${cluster}`, service, cluster),
+    promotionStep(
+      `Confirm that all clusters use ${cluster}. This command keeps term ${term}`,
+      service,
+      cluster,
+    ),
     { advice: keepStoppedText(former, cluster) },
   );
 }
@@ -104,7 +108,7 @@ export function reunionSteps(
 export function choiceSteps(service: ServiceName): readonly PrimaryStep[] {
   return inOrder(
     `Several copies of ${service} may have accepted writes. To keep one, take these steps`,
-    { advice: "Choose the copy that you promoted last. If in doubt, compare their data" },
+    { advice: "Choose the copy that was promoted last. If in doubt, compare their data" },
     { advice: `Then ${stopWritesText("all others")}` },
     promotionStep(
       "Promote the chosen copy, and add the context of each cluster that this command lacks",

@@ -74,7 +74,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   PodRangesOverlap: ["Endpoints of a peer are left out, because their addresses are in this cluster's pod range",
     "Translate the ranges, or give the clusters different networks (see `causeway docs networks`)"],
   SecondPrimary: ["Some clients reach another copy of a promoted service than its primary",
-    `Keep only the copy that you promoted last, which normally has the highest term: ${ONE_WRITER}`],
+    `Keep only the copy that was promoted last, which normally has the highest term: ${ONE_WRITER}`],
   TermForgotten: ["This cluster knows that its export was a standby, but not which one is the primary",
     `Restore the contact with another member, after a reinstallation by \`causeway join --contexts HERE,PEER\`. If that does not end it, ${PROMOTE_ONE}`],
   TermTied: ["Two exports have the same highest term", `Keep only one copy: ${ONE_WRITER}`],

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { findRoots } from "../../src/problems/causes.ts";
 import { nextStepOf } from "../../src/problems/next-step.ts";
 import { problemOf } from "../../src/problems/problem.ts";
 import { expectCommand } from "../cli/common/expect-command.ts";
 import { fakeCluster } from "../cli/common/fake-cluster.ts";
 import { facts, member } from "../http/facts.ts";
+import { EAST, WEST } from "../resolve/builders.ts";
 
 test("nextStepOf suggests no change to the Corefile if the DNS Service has no pod", () => {
   const commandFor = (lacksDnsPod: boolean) =>
@@ -28,4 +30,14 @@ test("status, check and docs give one next step for a broken path", async () => 
   await expectCommand("status", 2, advice, /causeway check --context east/);
   await expectCommand("check --only peers", 2, /next: +\S*causeway verify --contexts east,west/);
   await expectCommand("docs PathBroken", 0, advice, /`causeway verify --contexts HERE,PEER`/);
+});
+
+test("a stopped former primary has the step of SecondPrimary, and a failed new one has its own", () => {
+  const newestPromotion = { cluster: WEST, term: 2, formerPrimaries: [EAST], cutOff: [EAST] };
+  const divided = problemOf("SecondPrimary", "shop/db", "", { newestPromotion });
+  const codes = [EAST, WEST].map((cluster) => {
+    const failed = problemOf("NothingReady", "shop/db", "", { failedPrimary: { cluster, standbys: [] } });
+    return findRoots([divided, failed], cluster)(failed).code;
+  });
+  assert.deepEqual(codes, ["SecondPrimary", "NothingReady"]);
 });

@@ -126,7 +126,7 @@ follow({
     await deployPrimary(service);
     annotate(west, EXPORTS, service, "term", "1");
   },
-  says: /1\. Choose the copy that you promoted last.*\n +2\. Then stop the writes in all others/,
+  says: /1\. Choose the copy that was promoted last.*\n +2\. Then stop the writes in all others/,
   async take(service, printed) {
     scale(east, service, 0);
     await run(commandAfter("3. ", printed).replace("CLUSTER", "west"));
@@ -186,7 +186,7 @@ follow({
     await expectCommand(`promote ${service} --to west --contexts west,north`, 0);
     writeFileSync(`${folder}/power/east`, "");
   },
-  says: /is that of west, with term 2.*\n +1\. Stop the copy in east.*\n +2\. Restore the contact between east and west/,
+  says: /is that of west, with term 2.*\n +1\. Stop the copy in east.*\n +2\. Restore the contact between east and the other/,
   async take(service, printed) {
     const newest = /Keep the copy in west.*\n +1\. .*\n +2\. .*\n +3\. .*\n +4\. /;
     const explainAfter = async (start: string, text: string) =>
@@ -205,7 +205,7 @@ follow({
 
     scale(east, service, 0);
     // The stopped copy must not lead to another promotion.
-    const stopped = await awaitCommand(`${CHECK} --all-contexts`, 2, newest, /NothingReady/);
+    const stopped = await awaitCommand(`${CHECK} --all-contexts`, 2, newest, /✗ NothingReady/);
     assert.doesNotMatch(stopped, new RegExp(`${service} does not leave|causeway check`));
     partition.dispose();
     await expectUsed(service, "west");
