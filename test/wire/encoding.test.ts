@@ -150,15 +150,17 @@ test("decodeFrame parses only a limited number of fields that are added to a val
       const bytes = encodeFrame(original);
       const needed = fieldsRead(() => decodeFrame(bytes));
       const more = stuffed(Buffer.from(bytes), path, count, extra);
+      let decoded = original;
       const read = fieldsRead(() => {
         try {
-          decodeFrame(more);
+          decoded = decodeFrame(more);
         } catch (error) {
           assert.ok(error instanceof DaemonError, String(error));
         }
       });
+      const hasGrown = encodeFrame(decoded).length >= bytes.length + count;
       // The parser may read a list up to its maximum length, even if the elements are invalid: 4,096 logs with a few fields each.
-      const isList = extra === undefined && read > 2_000;
+      const isList = extra === undefined && (hasGrown || read > 2_000);
       assert.ok(
         read <= (isList ? 12 * count : 64) + 6 * needed,
         `${read} fields read, where ${needed} were needed`,
