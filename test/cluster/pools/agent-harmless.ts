@@ -14,7 +14,14 @@ import { countResets, listedAddresses, onAgentNodes, WITH_AGENT } from "./agent.
 import { type Client, clientsOf } from "./client-pod.ts";
 import { programs } from "./host-pods.ts";
 import { Measurement } from "./measurement.ts";
-import { DNS_CACHE_MS, raiseTerm, SERVICES, untilInUse, untilSettled } from "./servers.ts";
+import {
+  DNS_CACHE_MS,
+  raiseTerm,
+  SERVICES,
+  untilInUse,
+  untilResolvedToWest,
+  untilSettled,
+} from "./servers.ts";
 
 const CART = SERVICES.defaults;
 const REQUESTS = clientsOf("requests", "no deadline");
@@ -69,7 +76,7 @@ const SCENES: readonly Scene[] = [
     lossless: CLIENTS,
     async play(undo) {
       await blockDaemons(east, west.facts.podCidrs[0]!, undo);
-      await until("a wrong list", async () => assert.notDeepEqual(await listedAddresses(), []));
+      await untilServerIsListed();
       await stayFailedOver();
     },
   },
@@ -105,6 +112,7 @@ const SCENES: readonly Scene[] = [
     async play(undo) {
       const node = west.facts.nodes[1]!;
       await blockDaemons(west, `${nodeAddress(node)},${podRange(node)}`, undo);
+      await untilServerIsListed();
       await stayFailedOver();
     },
   },
@@ -118,6 +126,7 @@ async function observe(scene: Scene): Promise<void> {
   await using undo = new AsyncDisposableStack();
   await scene.prepare?.(undo);
   await sleep(DNS_CACHE_MS);
+  await untilResolvedToWest();
   await using clients = await Measurement.start({ defaults: CLIENTS, ...onAgentNodes(CLIENTS) });
   await clients.untilAnsweredBy(west);
   const resets = await countResets();
@@ -151,6 +160,11 @@ async function playOutages(seconds: number): Promise<void> {
 async function stayFailedOver(): Promise<void> {
   await untilInUse(west, CART, 0);
   await sleep(LASTING_MS);
+}
+
+async function untilServerIsListed(): Promise<void> {
+  const address = (await west.pods(SHOP, `app=${CART}`))[0]!.status!.podIPs![0]!.ip;
+  await until("a wrong list", async () => assert.ok((await listedAddresses()).includes(address)));
 }
 
 /** Drops the handshakes of a cluster's daemons, except those of gossip. */

@@ -11,7 +11,7 @@ import { countResets, onAgentNodes, WITH_AGENT } from "./agent.ts";
 import { BUSY_MS, reportBusyClient } from "./busy-client.ts";
 import { type Client, clientsOf, type Settings } from "./client-pod.ts";
 import { Measurement } from "./measurement.ts";
-import { DNS_CACHE_MS, raiseTerm, returnToWest } from "./servers.ts";
+import { raiseTerm, returnToWest, untilResolvedToWest } from "./servers.ts";
 
 const RUNS = 5;
 const OBSERVED_MS = 45_000;
@@ -76,7 +76,7 @@ async function losePowerRepeatedly(title: string): Promise<readonly Run[]> {
 
 async function losePower(title: string, pods: Partial<Record<Settings, readonly Client[]>>): Promise<Run> {
   await returnToWest();
-  await sleep(DNS_CACHE_MS);
+  await untilResolvedToWest();
   await using clients = await Measurement.start(pods);
   await clients.untilAnsweredBy(west);
   const sinceMs = Date.now();

@@ -10,6 +10,7 @@ import { WAIT } from "../install/user.ts";
 import { east, inSystem, SHOP, shell, west } from "../kubelet/shop.ts";
 import { endpointsOf } from "../support/objects.ts";
 import { resourcePath, type TestCluster } from "../support/test-cluster.ts";
+import { isOf } from "../support/traffic.ts";
 import { deploymentOf, programs, SHARED, TLS } from "./host-pods.ts";
 
 export const PAGE = readManual("guide/clients");
@@ -136,6 +137,20 @@ export async function returnToWest(): Promise<void> {
   await untilServedBy(west);
   for (const cluster of [west, east]) await untilSettled(cluster);
   await raiseTerm(west);
+}
+
+/** Waits until all replicas of CoreDNS answer a headless name with pods of west. A pool stays with the pods of its first answer. */
+export async function untilResolvedToWest(): Promise<void> {
+  const name = `${SERVICES.defaults}-headless.${SHOP}.svc.clusterset.local`;
+  await until(`${name} to resolve to west`, async () => {
+    for (const { status } of await east.pods("kube-system", "k8s-app=kube-dns")) {
+      const answer = (await east.inside(["dig", "+short", `@${status!.podIPs![0]!.ip}`, name])).trim();
+      assert.deepEqual(
+        answer.split("\n").map((address) => isOf(west, address)),
+        Array(REPLICAS).fill(true),
+      );
+    }
+  });
 }
 
 export function untilInUse({ id }: TestCluster, service: string, podCount: number): Promise<void> {
