@@ -14,6 +14,7 @@ import { findDisagreements, policyViewOf } from "../common/disagreements.ts";
 import { type Health, healthOf, worstOf } from "../common/health.ts";
 import { listServices, withServiceSuggestion } from "../common/names.ts";
 import type { Line } from "../common/printer.ts";
+import { parseRefusedExports } from "../common/released-daemons.ts";
 import { type Answer, answerLines, type Session } from "../common/session.ts";
 import { MARKS, markOf } from "../common/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
@@ -249,8 +250,9 @@ function daemonLines(
   );
   const [summary = "", ...rest] =
     "explanation" in report ? explanationLines(report.explanation, problems) : [report.notImported];
-  // Each refused export has a line.
-  const [first, ...reasons] = summary.split("\n");
+  // Each refused export has a line. Any other line break is escaped.
+  const lines = summary.split("\n");
+  const [first, ...reasons] = parseRefusedExports(summary).length === lines.length ? lines : [summary];
   // A doubt removes the tick, but not the exit status 0: after a correct failover, the former primary is silent too.
   const mark = MARKS[worstOf([report.health, report.silentStandbys ? "warning" : "ok"])];
   return [
