@@ -30,7 +30,6 @@ const PATH = "Check that the other cluster is running, then the routes and firew
 const WRITER = "Stop the controller or webhook that changes these objects";
 const LEAVE = "To join again, remove `spec.leave` from this cluster's own ClusterSetMember";
 const PEER = "Find out whether that cluster and its daemon are running, and whether the network reaches them";
-const REAPPLY = "Apply the CRD, and then your objects";
 const ATTACH = "Remove the cause that the message names (see `causeway docs troubleshooting`)";
 const FORGERY =
   "A correct daemon does not do this. Check what runs there, and revoke the cluster if in doubt (see `causeway docs lost-ca`)";
@@ -145,8 +144,10 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
     "Correct or remove the address, or open the firewall for it", PEERS],
   PartlyRevoked: ["Other clusters have revoked a member that this cluster accepts. Only a command with several contexts reports it",
     "Revoke it in every cluster, or end its revocation", REVOKE],
-  ExportHeld: ["A ServiceExport was deleted with its CRD, and stays in effect only for a while", REAPPLY],
-  ObjectsHeld: ["Objects were deleted with their CRD, and the daemon uses their last state", REAPPLY, REINSTALL],
+  ExportHeld: ["A ServiceExport was deleted with its CRD, and stays in effect only for a while",
+    "Apply the CRD, and then your ServiceExports. If `causeway status` shows one as drained, first add `causeway.dev/drain` to its annotations, or its drain ends"],
+  ObjectsHeld: ["Objects were deleted with their CRD, and the daemon uses their last state",
+    "Apply the CRD, and then your objects", REINSTALL],
   KindForbidden: ["The daemon may not list a kind of object",
     "Apply `deploy/rbac.yaml` of the running version, or repeat the installation", REINSTALL],
   KindAbsent: ["The API server lacks a kind of object that the daemon needs",
@@ -171,7 +172,8 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
     "Repeat the installation, and then the join", REINSTALL],
   ChecksPaused: ["Health checks, probes and node checks move no traffic of this cluster's clients",
     "See which traffic the checks would move, before you end the pause", next("causeway resume --dry-run")],
-  ConfigChanged: ["The configuration has changed since the daemon started", "Restart the daemon", RESTART],
+  ConfigChanged: ["The configuration has changed since the daemon started",
+    "Correct it if it is invalid, and then restart the daemon", RESTART],
   ClusterIdChanged: ["This cluster is already a member under another id",
     "Restore that id, or follow \"Change a cluster id\" in `causeway docs install-options`", DESCRIBE_MEMBER],
   OtherController: ["Another controller imports services here, without failover and drains, or a chart has declared a ServiceImport",
