@@ -8,7 +8,7 @@ import { PROBLEMS } from "../../src/model/problems.ts";
 const NOT_FOLLOWED: Readonly<Record<string, string>> = {
   "it repairs pods, nodes or the network": `PathBroken NoReachableEndpoint FailedEndpointsInUse AttachedServiceDown Isolated
     OnlyTerminating PathNotVerified UnusedPathBroken EndpointsUnreachable EndpointsSilent NodeProxyDown NodeDown
-    NodeCheckInconclusive PeerSilent PeerNotConnected ReturnToFewPods PortUnused NodeCheckBlocked CertificateNotYetValid`,
+    NodeCheckInconclusive PeerSilent PeerNotConnected PortUnused NodeCheckBlocked CertificateNotYetValid`,
   "it repairs the API server, or stops another program": `WrongEndpoints ImportRefused DnsNotSynced ApiUnavailable NoSequencer
     NotNumbered EndpointsMissing Pending KindNotWatched WatchUnreliable ObjectDeleted Contested OtherController PeerApiUnavailable`,
   "it changes only the user's Service or client": `IPFamilyNotSupported PartlyAttached NodeLocalElsewhere PublicAddress
@@ -16,20 +16,20 @@ const NOT_FOLLOWED: Readonly<Record<string, string>> = {
     TrafficDistributionConflict IPFamilyConflict XdsUpdateRejected XdsTargetUnknown ImportsIgnored`,
   "it only waits, or looks for a cause": `Starting KindUnknown OptionalKindAbsent PeerLags ChangesRefused NoStream RefusedByPeer
     NotAdmitted TooManyConnections WrongCertificate NoHttp2 HandshakeFailed HandshakeOvertaken HandshakeTimeout NoCertificate`,
-  "it changes the daemon's ConfigMap, Deployment or installation, which the demo lacks": `DnsSelfCheckFailed DuplicateClusterId
-    RevocationsLost ObjectsHeld KindForbidden KindAbsent GossipServiceMissing ConfigChanged ClusterIdChanged DataPlaneUnknown
-    PeerNotFound RegionMissing WrongCluster WrongClusterset MemoryFull XdsNotListening XdsClientRefused OutsideDnsDown
-    OutsideNotPublished TermNotStored ExportHeld`,
-  "it changes the Secrets with certificates, which the demo lacks": `KeyStolen CertificateExpires CertificateProblem
-    TrustBundleExpires CaKeyLost BadCertificate CertificateExpired CertificateTooOld CertificateUnknown UntrustedAuthority`,
+  "it needs the Deployment, Services or permissions of an installation, which the demo lacks":
+    "DuplicateClusterId KindForbidden GossipServiceMissing MemoryFull WrongClusterset",
+  "it needs a new certificate or CA, and the demo does not keep the key of its CA": `KeyStolen TrustBundleExpires CaKeyLost
+    BadCertificate CertificateTooOld CertificateUnknown UntrustedAuthority`,
+  "it needs a server that fails inside a running daemon": "DnsSelfCheckFailed XdsNotListening OutsideDnsDown",
   "it needs a cluster DNS, a tunnel, load balancers or Istio": `ClusterDnsNotForwarding ClusterDnsNotVerified PodRangesOverlap
     OutsideNoAddress ServiceEntryNotWritten`,
-  "it needs a faulty peer, or another version of a daemon or CRD": `BadSignature Equivocation ShutOut FrameTooLarge TooManyFrames
+  "it needs a faulty peer, or another version of a daemon": `BadSignature Equivocation ShutOut FrameTooLarge TooManyFrames
     TooManyHeads TooManyPieces TooManySignatures TooManyStreams CompressedFrames FrameInvalid HeadInvalid ProtocolUnsupported
-    ProtocolViolation RecordInvalid RepairFailed RootMismatch DrainIgnored Invalid`,
+    ProtocolViolation RecordInvalid RepairFailed RootMismatch DrainIgnored`,
+  "it needs an invalid object that the API server has accepted": "InvalidExport",
   "it needs more or larger objects than the demo holds":
-    "DnsTableFull ExportLimitExceeded InvalidExport OverQuota TooManyMembers",
-  "its report stays for minutes after the repair": "EpochTooLow Rollback",
+    "DnsTableFull ExportLimitExceeded OverQuota TooManyMembers",
+  "its report stays for ten minutes after the repair": "Rollback WrongCluster",
 };
 
 test("a test takes the step of each problem, unless there is a reason", (t) => {

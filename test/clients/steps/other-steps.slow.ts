@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import type { JsonObject } from "../../../src/embedded-kubernetes/api/objects.ts";
 import type { ProblemCode } from "../../../src/model/problems.ts";
 import { expectCommand } from "../../cli/common/expect-command.ts";
-import { dig, exportService, unexportService } from "../../daemon/demo-clusters.ts";
+import { dig, exportService, status, unexportService } from "../../daemon/demo-clusters.ts";
 import { EXPORTS } from "../../daemon/kinds.ts";
+import { eventually } from "../../support/eventually.ts";
 import { CONTEXTS } from "../operate/demo.ts";
 import { cutLinks, reinstall } from "../operate/primaries.ts";
 import { CHECK, commandAfter, follow, INCIDENT_PAGE, repair, run } from "./follow.ts";
@@ -163,6 +164,11 @@ followPolicy({
   rules: { tiers: [{ type: "Regions", regions: ["eu"] }], weights: [{ cluster: "west", weight: 12 }] },
   edit: "s/weight: 12/weight: 50/",
 });
+followPolicy({
+  code: "Invalid",
+  rules: { tiers: [{ type: "Regions", regions: ["eu west"] }] },
+  edit: "s/- eu west/- eu/",
+});
 
 follow({
   code: "NoMemberSelected",
@@ -186,6 +192,23 @@ follow({
   },
   says: /export the service with ready pods.*\n.*\n +next: .* describe failoverpolicy/,
   take: (service) => deploy(service, [west]),
+});
+
+follow({
+  code: "ReturnToFewPods",
+  async stage(service) {
+    deploy(service);
+    createPolicy(north, service, { ...ACTIVE_EAST, hold: { initialSeconds: 0 } });
+    for (const pods of [6, 0, 1]) {
+      scale(east, service, pods);
+      await eventually(`north knows ${pods} pods in east`, async () => {
+        const imported = (await status(north)).imports.find((each) => each.service === service);
+        return imported?.clusters.find(({ cluster }) => cluster === "east")?.ready === pods;
+      });
+    }
+  },
+  says: /run in east: causeway drain/,
+  take: (_, printed) => run(`src/cli/${/causeway drain [^.]*/.exec(printed)![0]} --context east`),
 });
 
 follow({
@@ -268,6 +291,19 @@ follow({
   stage: () => changeMember(north, "west", { revoked: true }),
   says: /remove `revoked`/,
   take: () => changeMember(north, "west", { revoked: null }),
+});
+
+follow({
+  code: "EpochTooLow",
+  stage(service) {
+    changeMember(north, "west", { minEpoch: "9000000000000000" });
+    deploy(service, [west]);
+  },
+  says: /remove that field/,
+  async take(service) {
+    changeMember(north, "west", { minEpoch: null });
+    await expectUsed(service, "west");
+  },
 });
 
 follow({
