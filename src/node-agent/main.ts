@@ -18,13 +18,13 @@ const stop = new AbortController();
 
 async function runAgent(): Promise<void> {
   const list = new ReceivedList(systemClock);
-  const table = new ResetTable();
+  const table = new ResetTable(systemClock);
   const handshakes = new UnansweredHandshakes(systemClock);
   await table.open();
   await handshakes.findAddresses(); // Shows that `conntrack` works.
   const tasks = [
     watchList(list, stop.signal),
-    repeat(TABLE_INTERVAL_MS, () => table.update(list.addresses, systemClock.now()), MAX_FAILURES),
+    repeat(TABLE_INTERVAL_MS, () => table.update(list.addresses), MAX_FAILURES),
     repeat(HANDSHAKES_INTERVAL_MS, () => handshakes.delete(list.addresses)),
   ];
   await Promise.all(tasks.map((task) => task.catch(fail)));

@@ -1,10 +1,11 @@
 /** The agent's commands for `nft`. D57 in ../DECISIONS.md has the reasons for the rule. */
 import { familyOf } from "../model/network/address.ts";
+import type { Heartbeat } from "./heartbeat.ts";
 
 /** How long a segment must be unacknowledged, and its server silent, before a reset. */
 const WAIT_SECONDS = 5;
-/** The kernel forgets a listed address after this time, so the rules do nothing once the agent has stopped renewing it. */
-export const LISTED_SECONDS = 9;
+/** The rules reset connections only for this time after a heartbeat. */
+export const ALIVE_SECONDS = 9;
 /** Linux repeats a segment within 120 s. */
 const SENT_SECONDS = 130;
 /** IP and TCP headers with all options. A longer packet has data. */
@@ -12,6 +13,8 @@ const MAX_HEADER_BYTES = 100;
 const MAX_SET_SIZE = 65_535;
 
 const TABLE = "inet causeway";
+/** The same for every packet. `nft` would list a constant in a form that it cannot load again. */
+const ALIVE_KEY = "meta mark & 0";
 const FAMILIES = [
   { family: "IPv4", ip: "ip", type: "ipv4_addr", ttl: "ttl" },
   { family: "IPv6", ip: "ip6", type: "ipv6_addr", ttl: "hoplimit" },
@@ -40,6 +43,7 @@ function rulesOf({ ip, type, ttl }: Family): string {
   set waiting_${ip} { type ${type} . inet_service . ${type}; ${expiringAfter(WAIT_SECONDS)} }
 
   chain sample_${ip} {
+    ${ALIVE_KEY} != @alive return
     ${connection} @waiting_${ip} return
     tcp sport . tcp sequence @sent update @resets { meta nfproto counter } reject with tcp reset
     add @waiting_${ip} { ${connection} } add @sent { tcp sport . tcp sequence }
@@ -67,7 +71,7 @@ function rulesOf({ ip, type, ttl }: Family): string {
 /** Each batch declares these sets, because {@link LIST_RESETS} keeps `nft` from reading them from the kernel. */
 const DECLARE_SETS = `table ${TABLE} {
   set resets { type nf_proto; flags dynamic; size ${FAMILIES.length}; }
-  ${inEachFamily(({ ip, type }) => `set listed_${ip} { type ${type}; flags timeout; timeout ${LISTED_SECONDS}s; }`)}
+  ${inEachFamily(({ ip, type }) => `set listed_${ip} { type ${type}; }`)}
 }`;
 
 export const DELETE_TABLE = `add table ${TABLE}\ndelete table ${TABLE}`;
@@ -75,13 +79,22 @@ export const DELETE_TABLE = `add table ${TABLE}\ndelete table ${TABLE}`;
 /** Leaves a table without hooks. */
 export const REMOVE_RULES = `${DELETE_TABLE}\n${DECLARE_SETS}`;
 
-export const ADD_RULES = `${REMOVE_RULES}
+export function addRules(heartbeat: Heartbeat): string {
+  return `${REMOVE_RULES}
 table ${TABLE} {
   # Sampled segments. With "ct id" in this key, nft 0.9.8 could not list the node's rules.
   set sent { typeof tcp sport . tcp sequence; ${expiringAfter(SENT_SECONDS)} }
+  # Has one element while the agent runs.
+  set alive { type mark; ${expiringAfter(ALIVE_SECONDS)} }
+  # Before connection tracking and the node's firewall.
+  chain heartbeat {
+    type filter hook output priority -450;
+    ${heartbeat.match} update @alive { ${ALIVE_KEY} } drop
+  }
   chain present {}
   ${inEachFamily(rulesOf)}
 }`;
+}
 
 /** Fails if another program has deleted the table. */
 export const KEEP_RULES = `${DECLARE_SETS}\nflush chain ${TABLE} present`;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import {
   LIST_EXPIRY_MS,
   MAX_FAILED_ADDRESSES,
@@ -14,6 +15,37 @@ function hasHooks(node: Namespace): boolean {
   return node.nft("list chains").includes("hook");
 }
 
+function isActive(node: Namespace): boolean {
+  return node.nft("list set inet causeway alive").includes("expires");
+}
+
+/** `nft` prints the generation of the node's rules only for a commit, so each call adds 1. */
+function nextGeneration(node: Namespace): number {
+  const echo = node.run("nft --echo --file -", ["add table inet probe", "delete table inet probe"]);
+  return Number(/new generation (\d+)/.exec(echo)?.[1] ?? assert.fail(echo));
+}
+
+test("the generation of the node's rules stays the same while the list does", async () => {
+  const node = new Namespace();
+  await using agent = await AgentPod.create(node);
+  await agent.start();
+  await agent.list(["10.0.2.10"]);
+  await agent.untilListed(1);
+  const generation = nextGeneration(node);
+  await agent.list(["10.0.2.10"]);
+  await sleep(10_000); // The first heartbeat expires in the kernel.
+  assert.equal(nextGeneration(node), generation + 1);
+  await eventually("the rules are active", () => isActive(node));
+
+  agent.child.kill("SIGSTOP");
+  await eventually("the rules are inactive", () => !isActive(node));
+  node.run("bash", ["printf 12345678 > /dev/udp/127.0.0.1/9"]);
+  assert.ok(!isActive(node), "a datagram without the secret counts as a heartbeat");
+  agent.child.kill("SIGCONT");
+  await eventually("the rules are active again", () => isActive(node));
+  assert.equal(nextGeneration(node), generation + 2);
+});
+
 test("the agent has hooks only while addresses are listed, and touches only its own table", async () => {
   const node = new Namespace();
   node.nft("add table inet other");
@@ -23,8 +55,11 @@ test("the agent has hooks only while addresses are listed, and touches only its 
   await agent.list(["10.0.2.10", "fd00:2::10", "10.0.2.11 }; flush ruleset", "10.0.0.0/8"]);
   await agent.untilListed(2);
   assert.ok(hasHooks(node));
+  assert.doesNotThrow(() => new Namespace().nft(node.nft("list ruleset")), "saved rules must load again");
   node.nft("delete table inet causeway");
   await eventually("the deleted rules are back", () => hasHooks(node));
+  node.nft("flush table inet causeway");
+  await eventually("the flushed rules are back", () => node.nft("list ruleset").includes("reject"));
   await agent.list([]);
   await eventually("the hooks are gone", () => !hasHooks(node));
   await agent.list(Array.from({ length: MAX_FAILED_ADDRESSES + 1 }, (_, at) => `fd00:2::${at + 1}`));
