@@ -22,5 +22,6 @@ export function reportBusyClient({ results, settings }: ClientPod, sinceMs: numb
     `${settings}, 200 new connections per second: ${all.filter(hasFailed).length - lost.length} are lost until the failover after ` +
       `${seconds(movedMs - sinceMs)} s, and then ${lost.length} of ${later.length}${last}`,
   );
+  if (lost.length > 0) console.log(`  The last loss: ${lost.at(-1)!.outcome}`);
   return (lost.at(-1)?.startMs ?? movedMs) - movedMs;
 }
