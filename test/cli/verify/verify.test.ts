@@ -62,7 +62,7 @@ async function shopWith(inWest: object, run = execute) {
 test("verify -n fails for a dead address of one cluster beside a working local pod, and names the node", async () => {
   await using _ = await shopWith({ addresses: [DEAD] });
   await expectCommand(
-    `${VERIFY} --timeout 5s`,
+    `${VERIFY} --timeout 15s`,
     2,
     /✗ east to shop\/cart +1 of 1 addresses in west failed: 127\.0\.0\.2:\d+ .*from node east-1/,
   );

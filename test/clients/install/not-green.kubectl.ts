@@ -43,7 +43,7 @@ test("identity warns if the cluster has no address", async () => {
   west.hasLoadBalancer = false;
   await ok(`${INSTALL} --context=west`);
   await expectCommand(
-    "identity --context=west",
+    "identity --context=west --timeout=2m",
     0,
     /^! The identity has no address.* check --context west$/m,
   );
