@@ -153,7 +153,8 @@ test("decodeFrame parses only a limited number of fields that are added to a val
       let decoded = original;
       const read = fieldsRead(() => {
         try {
-          decoded = decodeFrame(more);
+          const result = decodeFrame(more);
+          if (result.kind !== "unknown") decoded = result;
         } catch (error) {
           assert.ok(error instanceof DaemonError, String(error));
         }
