@@ -91,7 +91,7 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - run: SEEDS_BESIDE_OLDER=100 .ci/run install simulation
+      - run: SEEDS_BESIDE_RELEASES=100 .ci/run install simulation
 
   # The README's two commands and the package, on the machines that users have. .ci/run has Node.js 20 with npm 10.
   # npm 12 does not support Node.js 20.
