@@ -10,6 +10,7 @@ import { untilReady } from "../../src/demo/ready.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
 import { allYamlOf, commandsOf, runInShell } from "./documents.ts";
 import { findKubectl } from "./kubectl.ts";
+import { untilUndisturbed } from "./operate/demo.ts";
 
 const FIRST_PORT_BASE = 15_300;
 const folder = mkdtempSync(`${tmpdir()}/causeway-tasks-`);
@@ -20,6 +21,7 @@ before(async () => {
   kubectl = await findKubectl();
   demo = await startDemoOnFreePorts(FIRST_PORT_BASE, { folder: `${folder}/.causeway` });
   await untilReady(demo, new AbortController().signal);
+  await untilUndisturbed(demo);
 });
 after(async () => {
   await demo[Symbol.asyncDispose]();

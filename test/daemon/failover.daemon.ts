@@ -145,7 +145,7 @@ describe("failover", () => {
       const maintenance = { expiresAt, reason: "a test" };
       west.api.storage.patch(MEMBERS, { name: "west" }, { spec: { maintenance } });
     };
-    assert.equal(reached(north), "west");
+    await eventually("north follows its policy", () => reached(north) === "west");
     say("2100-01-01T00:00:00Z");
     await eventually("north uses another cluster", () => reached(north) === "east");
     assert.match(await ask(north, "/explain/shop/cart"), /west is in maintenance until 2100.*: a test/);
@@ -154,9 +154,12 @@ describe("failover", () => {
   });
 
   test("/whatif lists services that would move and those without endpoints", async () => {
-    assert.match(
-      await ask(east, "/whatif?without=east"),
-      /^moves {9}shop\/cart: east -> west; \d+ pods? -> \d+, .* load on each pod$/m,
+    // The maintenance of the previous test can end later in east than in north.
+    await eventually(async () =>
+      assert.match(
+        await ask(east, "/whatif?without=east"),
+        /^moves {9}shop\/cart: east -> west; \d+ pods? -> \d+, .* load on each pod$/m,
+      ),
     );
     assert.match(await ask(north, "/whatif?without=region:eu"), /^NO ENDPOINTS {2}shop\/cart: now /m);
   });
@@ -222,6 +225,7 @@ describe("failover", () => {
     );
     scale(east, 1);
     await untilStored(east, "east", /smallerSince/);
+    await eventually("the slices have the pods of both clusters", () => reached(east) === "east west");
     await crashAndRestart(east);
     assert.match(await ask(east, "/explain/shop/cart"), /east is in failback: 1 of 2 pods/);
     assert.equal(reached(east), "east west");

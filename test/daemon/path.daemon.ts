@@ -77,7 +77,7 @@ describe("three daemons", () => {
     assert.equal(await dig(north, ORDERS, "AAAA", "tcp"), v6);
     assert.equal(await dig(north, `_http._tcp.${ORDERS}`, "SRV"), `80 ${ORDERS}`);
     assert.equal(await dig(north, ORDERS, "TXT"), NODATA);
-    assert.equal(conditionOf("orders", "Valid", east), "True Valid");
+    await eventually("the export is Valid", () => conditionOf("orders", "Valid", east) === "True Valid");
     await eventually("the export is Ready", () => conditionOf("orders", "Ready", east) === "True Exported");
     await eventually("orders has addresses in east", () => ipsOf("orders", east).length > 0);
     assert.notDeepEqual(

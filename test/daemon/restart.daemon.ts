@@ -147,7 +147,10 @@ describe("a daemon", () => {
     }
     await eventually(
       "all clusters are connected again, and give the same answers",
-      async () => String(await answersOf(north)) === String(before.answers),
+      async () =>
+        (await verdictOf(north, "east")) === "connected" &&
+        (await verdictOf(north, "west")) === "connected" &&
+        String(await answersOf(north)) === String(before.answers),
     );
     assert.deepEqual(importsOf(north), before.imports);
   });

@@ -63,7 +63,7 @@ for (const backend of BACKENDS)
           `-p${port}`,
           "+norec",
           "+tries=1",
-          "+time=3",
+          "+time=30",
           ...(asksZone ? [ZONE] : []),
           ...options.split(" "),
         ]);

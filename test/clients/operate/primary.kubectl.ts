@@ -104,16 +104,18 @@ test("--clear removes the consent, so that one annotation cannot take the traffi
     0,
     /The export in east still consents/,
   );
+  await expectUsedIn(demo.clusters, "cleared", "east,west");
   await expectCommand(
     `promote shop/cleared --clear ${CONTEXTS}`,
     0,
     /Removed causeway.dev\/term=0 from the ServiceExport in east/,
     /nothing to clear/,
   );
-  await eventually(
-    "west knows that the consent is gone",
-    async () => !/consents/.test(await expectCommand("explain shop/cleared --context west", 0)),
-  );
+  for (const { id } of demo.clusters)
+    await eventually(
+      `${id} knows that the consent is gone`,
+      async () => !/consents/.test(await expectCommand(`explain shop/cleared --context ${id}`, 0)),
+    );
   annotate(west, "cleared", "3");
   await awaitCommand("explain shop/cleared --context north", 1, /TermIgnored/);
   await expectUsedIn(demo.clusters, "cleared", "east,west");
@@ -164,7 +166,7 @@ test("a member's word about a term counts only with consent, and only in a names
   await awaitCommand("explain shop/word --context east", 2, /SecondPrimary: .*in north, west with term 5/);
   await expectUsedIn([east, west], "word", "east,west");
   grant(["other"]);
-  await awaitCommand("explain shop/word --context east", 0);
+  for (const { id } of [east, west]) await awaitCommand(`explain shop/word --context ${id}`, 0);
   annotate(east, "word", "0");
   await sleep(SPREAD_MS);
   assert.deepEqual([usedBy(east, "word"), usedBy(west, "word")], ["east,west", "east,west"]);

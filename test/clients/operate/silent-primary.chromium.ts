@@ -40,6 +40,7 @@ test("whatif gives the load that remains after the lost cluster has expired", as
   );
   unexportService(north, "cart");
   await kubectl.ok("--context north -n shop delete failoverpolicy cart");
+  await expectUsedIn(demo.clusters, "cart", "east,west");
 });
 
 test("the forecast for a cluster that is already drained lists what has stayed there", async () => {
