@@ -58,9 +58,9 @@ function pruneValue(value: JsonValue, { fields: known, list }: CrdSchema): JsonV
     return value.slice(0, list.maxItems).map((item: JsonValue) => pruneValue(item, list.item));
   if (!isJsonObject(value) || known === undefined) return value;
   const kept: Record<string, JsonValue> = {};
-  for (const [name, field] of Object.entries(value)) {
+  for (const name in value) {
     const schema = known.get(name);
-    if (schema !== undefined) kept[name] = pruneValue(field, schema);
+    if (schema !== undefined) kept[name] = pruneValue(value[name]!, schema);
   }
   return kept;
 }
