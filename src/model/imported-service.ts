@@ -126,9 +126,11 @@ export type Eligibility =
       readonly primary: ClusterId;
       readonly term: number;
       readonly isLost?: true;
+      /** The cluster would otherwise be `expired`. */
+      readonly isExpired?: true;
     }
   /** The same for a standby whose cluster has forgotten the terms. */
-  | { readonly kind: "notPrimary"; readonly primary?: undefined }
+  | { readonly kind: "notPrimary"; readonly primary?: undefined; readonly isExpired?: true }
   /** `isFrozen`: the cluster would be `frozen` without its drain or maintenance. */
   | (LocalRestriction & { readonly isFrozen?: true });
 

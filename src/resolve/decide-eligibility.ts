@@ -7,7 +7,7 @@ import {
   type ImportedEndpoint,
   type ImportedService,
 } from "../model/imported-service.ts";
-import { type EligibilityRules, eligibilityOf } from "./selection/cluster-eligibility.ts";
+import { type EligibilityRules, eligibilityOf, isExpired } from "./selection/cluster-eligibility.ts";
 import type { ClusterFacts } from "./selection/cluster-facts.ts";
 import { failureAt } from "./selection/endpoint-failures.ts";
 import type { Flaps } from "./selection/flap-damping.ts";
@@ -42,7 +42,8 @@ export function decideEligibility(
 }
 
 function toCandidate({ facts, health, exclusion, ...place }: Evidence, rules: EligibilityRules): Candidate {
-  return { ...place, eligibility: exclusion ?? eligibilityOf(facts, { ...rules, health }) };
+  if (exclusion === undefined) return { ...place, eligibility: eligibilityOf(facts, { ...rules, health }) };
+  return { ...place, eligibility: { ...exclusion, ...(isExpired(facts, rules) && { isExpired: true }) } };
 }
 
 /**

@@ -64,5 +64,5 @@ export function findReadyAddresses({ clusters }: ImportedService): readonly stri
 
 /** The endpoints of such a cluster count as deleted, so that they do not stay listed without end. */
 function isExpired({ eligibility }: ImportedCluster): boolean {
-  return eligibility?.kind === "expired";
+  return eligibility !== undefined && (eligibility.kind === "expired" || "isExpired" in eligibility);
 }

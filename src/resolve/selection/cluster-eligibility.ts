@@ -60,7 +60,7 @@ function checkReachability(facts: ClusterFacts, rules: EligibilityRules): Eligib
  * Whether a cluster has been unreachable for `expireAfterMs`, so that its endpoints are removed. The state from before a restart
  * (`restoredVerdict`) does not count, because this cluster's own network may have been the cause.
  */
-function isExpired({ verdict, sinceMs }: ClusterFacts, rules: EligibilityRules): boolean {
+export function isExpired({ verdict, sinceMs }: ClusterFacts, rules: EligibilityRules): boolean {
   const unreachableMs = rules.nowMs - sinceMs - rules.isolatedMsSince(sinceMs);
   return verdict === "unreachable" && unreachableMs >= rules.expireAfterMs;
 }

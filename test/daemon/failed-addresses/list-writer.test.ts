@@ -144,6 +144,14 @@ test("the pods of a dead cluster leave the list 20 minutes after they have expir
   await scene.expectAfter(2 * 60, []);
 });
 
+test("the pods of a dead former primary leave the list at the same time", async () => {
+  await using scene = await ListScene.start({ hasChecks: false });
+  promoteNorth(scene);
+  scene.cutGossip(WEST);
+  await scene.expectAfter(34 * 60, WEST_ADDRESSES);
+  await scene.expectAfter(2 * 60, []);
+});
+
 test("a new list waits for urgent writes, but a removal only briefly", async () => {
   await using scene = await ListScene.start({ hasChecks: false });
   Object.defineProperty(scene.daemon!.kubernetes.limiter, "hasUrgentKeys", { value: true });
