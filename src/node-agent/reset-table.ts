@@ -86,11 +86,12 @@ export class ResetTable {
   /** Commits nothing. */
   async #renew(addresses: readonly string[]): Promise<void> {
     this.#renewAtMs = this.#clock.now() + RENEW_MS;
-    await this.#withRules(async (heartbeat) => {
-      // While the removal of an address waits for its commit, the rules must not stay active.
-      if (new Set(this.#listed).isSubsetOf(new Set(addresses))) await heartbeat.send();
-      await this.#logResets();
-    });
+    if (!isDeepStrictEqual(addresses, this.#listed))
+      log("warn", {}, "list changes too often; a change waits");
+    // While the removal of an address waits for its commit, the rules must not stay active.
+    if (new Set(this.#listed).isSubsetOf(new Set(addresses)))
+      await this.#withRules((heartbeat) => heartbeat.send());
+    if (this.#heartbeat) await this.#logResets();
   }
 
   /** Runs a step unless the rules are missing. If it fails, they count as missing. */

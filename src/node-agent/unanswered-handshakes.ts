@@ -61,7 +61,8 @@ async function deleteEntriesOf(address: string): Promise<number> {
   try {
     return endpointsIn(await runProgram("conntrack", ["--delete", "--reply-src", address, ...FILTER])).length;
   } catch (error) {
-    if (/ 0 flow entries|doesn't exist/.test(messageOf(error))) return 0; // They have just expired.
+    // `conntrack` stops at an entry that has just expired. The next round deletes the rest.
+    if (/ 0 flow entries|doesn't exist/.test(messageOf(error))) return 0;
     throw error;
   }
 }

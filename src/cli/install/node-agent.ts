@@ -85,7 +85,7 @@ function isRolledOut(agent: DaemonSet): boolean {
 }
 
 /**
- * Finds the object whose deletion removes the agent: its namespace, or only the DaemonSet if the user has created the namespace.
+ * Finds the object whose deletion removes the agent: its namespace, or only the DaemonSet if the namespace lacks our label.
  * @returns its path; undefined without an agent
  */
 export async function findAgentToDelete(api: ObjectApi): Promise<string | undefined> {
