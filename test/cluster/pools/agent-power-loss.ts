@@ -7,9 +7,9 @@ import { seconds } from "../failures/staged/results.ts";
 import { east, west } from "../kubelet/shop.ts";
 import { startDelayQueue, unplug } from "../support/packets.ts";
 import { addRule } from "../truth/faults.ts";
-import { countResets, onAgentNodes, WITH_AGENT } from "./agent.ts";
+import { countResets, onAgentNodes, runOn, WITH_AGENT } from "./agent.ts";
 import { BUSY_MS, reportBusyClient } from "./busy-client.ts";
-import { type Client, clientsOf, type Settings } from "./client-pod.ts";
+import { AGENT_NODES, type Client, ClientPod, clientsOf, type Settings } from "./client-pod.ts";
 import { Measurement } from "./measurement.ts";
 import { raiseTerm, returnToWest, untilResolvedToWest } from "./servers.ts";
 
@@ -32,30 +32,53 @@ export function addPowerLossScenes(): void {
   });
 
   test("with the agent and a round trip of 100 ms, they are back within 30 s", async () => {
-    await using undo = new AsyncDisposableStack();
-    const node = west.facts.nodes[0]!;
-    undo.use(await startDelayQueue(node, 100));
-    await addRule([node], `POSTROUTING -t mangle -d ${allAddresses(east)} -j NFQUEUE`, undo);
+    await using _delay = await delayWest();
     const runs = await losePowerRepeatedly("Power loss at 100 ms");
     const calls = runs[0]!.clients.pod("defaults").results.of("grpc-go");
     assert.ok(calls.every(({ startMs, endMs, outcome }) => outcome !== west.id || endMs - startMs >= 99));
     assertBack(runs, SENDERS, "medianMs", 30_000);
   });
 
-  test("with the agent, a busy client loses no connection later than 5 s after the failover", async () => {
-    await using clients = await Measurement.start({ defaults: ["busy"], ...onAgentNodes(["busy"]) });
-    await clients.untilAnsweredBy(west);
-    const sinceMs = Date.now();
-    await using _off = await unplug(west.facts.nodes);
-    await sleep(BUSY_MS);
-    reportBusyClient(clients.pod("defaults"), sinceMs);
-    const lastMs = Math.max(
-      ...WITH_AGENT.map((settings) => reportBusyClient(clients.pod(settings), sinceMs)),
-    );
-    assert.ok(lastMs <= 5_000, `the last loss is ${seconds(lastMs)} s after the failover`);
-    for (const settings of WITH_AGENT)
-      assert.ok(clients.pod(settings).results.of("busy", Date.now() - 5_000).length > 0, "the log has ended");
+  // Several busy clients at once would take the CPU time that kube-proxy needs.
+  for (const settings of WITH_AGENT)
+    test(`the ${settings}: lost handshakes cost a busy client nothing later than 5 s after the failover`, () =>
+      observeBusyClient(settings));
+
+  test("the agent does the same for a busy client with a round trip of 100 ms", async () => {
+    await using _delay = await delayWest();
+    await observeBusyClient("agent, nftables");
   });
+}
+
+async function delayWest(): Promise<AsyncDisposable> {
+  await using undo = new AsyncDisposableStack();
+  const node = west.facts.nodes[0]!;
+  undo.use(await startDelayQueue(node, 100));
+  await addRule([node], `POSTROUTING -t mangle -d ${allAddresses(east)} -j NFQUEUE`, undo);
+  return undo.move();
+}
+
+/**
+ * The agent never deletes the entry of a connection that west has answered. The kernel counts the handshakes that such an entry
+ * leads to west, and no other connection may be lost.
+ */
+async function observeBusyClient(settings: keyof typeof AGENT_NODES): Promise<void> {
+  const node = AGENT_NODES[settings];
+  await using undo = new AsyncDisposableStack();
+  const answered = `-m conntrack --ctstatus SEEN_REPLY --ctreplsrc ${west.facts.podCidrs[0]}`;
+  await addRule([node], `PREROUTING -t mangle -p tcp --syn --dport 8080 ${answered}`, undo);
+  const pod = undo.use(await ClientPod.start(settings, ["busy"]));
+  await pod.untilAnsweredBy(west);
+  const sinceMs = Date.now();
+  undo.use(await unplug(west.facts.nodes));
+  await sleep(BUSY_MS);
+  const late = reportBusyClient(pod, sinceMs).filter((afterMs) => afterMs > 5_000);
+  const reused = Number(/\[(\d+):.*SEEN_REPLY/.exec(await runOn(node, "iptables-save -c -t mangle"))![1]);
+  console.log(
+    `  Lost later than 5 s: ${late.length}. SYNs that met the entry of an answered connection: ${reused}`,
+  );
+  assert.ok(late.length <= reused, `losses ${late.map((ms) => seconds(ms)).join(", ")} s after the failover`);
+  assert.ok(pod.results.of("busy", Date.now() - 5_000).length > 0, "the log has ended");
 }
 
 async function losePowerRepeatedly(title: string): Promise<readonly Run[]> {

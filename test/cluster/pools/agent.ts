@@ -10,7 +10,7 @@ import type { KubeObject } from "../support/api-client.ts";
 import { resourcePath } from "../support/test-cluster.ts";
 import { AGENT_NODES, CLIENT_NODE, type Client, type Settings } from "./client-pod.ts";
 
-export const WITH_AGENT = Object.keys(AGENT_NODES) as readonly Settings[];
+export const WITH_AGENT = Object.keys(AGENT_NODES) as readonly (keyof typeof AGENT_NODES)[];
 
 /** The argument of `Measurement.start` for the same clients on each node with the agent. */
 export function onAgentNodes(clients: readonly Client[]): Partial<Record<Settings, readonly Client[]>> {
@@ -97,6 +97,6 @@ function placement(operator: "In" | "NotIn", { name }: NodeFacts): { spec: { tem
   return { spec: { template: { spec: { affinity: { nodeAffinity } } } } };
 }
 
-function runOn({ namespace }: NodeFacts, command: string): Promise<string> {
+export function runOn({ namespace }: NodeFacts, command: string): Promise<string> {
   return run("ip", ["netns", "exec", namespace, ...command.split(" ")]);
 }

@@ -9,9 +9,9 @@ export const BUSY_MS = 150_000;
 
 /**
  * Prints the connections that old entries of connection tracking have sent to west after the failover.
- * @returns the time from the failover to the start of the last lost connection
+ * @returns the time in ms from the failover to the start of each of them
  */
-export function reportBusyClient({ results, settings }: ClientPod, sinceMs: number): number {
+export function reportBusyClient({ results, settings }: ClientPod, sinceMs: number): readonly number[] {
   const all = results.of("busy", sinceMs);
   const movedMs =
     all.find(({ outcome }) => outcome === east.id)?.startMs ?? assert.fail("the busy client stays");
@@ -23,5 +23,5 @@ export function reportBusyClient({ results, settings }: ClientPod, sinceMs: numb
       `${seconds(movedMs - sinceMs)} s, and then ${lost.length} of ${later.length}${last}`,
   );
   if (lost.length > 0) console.log(`  The last loss: ${lost.at(-1)!.outcome}`);
-  return (lost.at(-1)?.startMs ?? movedMs) - movedMs;
+  return lost.map(({ startMs }) => startMs - movedMs);
 }
