@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import * as fc from "../../support/fast-check.ts";
 
 /** Texts that have broken parsers: terminal controls, half of a surrogate pair, names of built-in properties, extreme sizes. */
@@ -60,6 +61,22 @@ export function mutationsOf(valid: unknown): fc.Arbitrary<unknown> {
     .map((all) =>
       JSON.parse(JSON.stringify(all.reduce((value, [path, edit]) => changeAt(value, path, edit), valid))),
     );
+}
+
+export const LONG_TEXT = "a".repeat(2_000);
+/** The highest `int32`, which fits the integer fields of both Kubernetes and Protobuf. */
+export const HIGH_NUMBER = 2 ** 31 - 1;
+
+/** Returns a copy for each text and number of a JSON value, with `LONG_TEXT` or `HIGH_NUMBER` at that path. */
+export function oversizedCopiesOf<T>(valid: T): readonly { readonly path: string; readonly copy: T }[] {
+  return pathsOf(valid)
+    .map((path) => ({ path: path.join("."), copy: changeAt(valid, path, oversize) as T }))
+    .filter(({ copy }) => !isDeepStrictEqual(copy, valid));
+}
+
+function oversize(value: unknown): unknown {
+  if (typeof value === "string") return LONG_TEXT;
+  return typeof value === "number" ? HIGH_NUMBER : value;
 }
 
 function pathsOf(value: unknown): readonly (readonly string[])[] {
