@@ -127,7 +127,7 @@ type Defined<T> = { [K in keyof T as undefined extends T[K] ? never : K]: T[K] }
 
 /** Removes undefined fields. */
 export function defined<T extends object>(fields: T): Defined<T> {
-  const kept: Partial<T> = {};
+  const kept: Record<string, unknown> = {};
   for (const name in fields) if (fields[name] !== undefined) kept[name] = fields[name];
   return kept as Defined<T>;
 }
