@@ -27,6 +27,7 @@ export async function startPair(
   stack: AsyncDisposableStack,
 ): Promise<{ readonly host: Cluster; readonly peer: Cluster }> {
   process.env.READINGS_PORT = String(READINGS_PORT);
+  process.env.NODE_DISABLE_COMPILE_CACHE = "1"; // As in a pod, whose files are read-only.
   const places = demoClusters(PORT_BASE).slice(0, 2);
   const allCredentials = await createCredentials(places.map(({ id }) => id));
   const start = async (
@@ -89,7 +90,10 @@ export async function startPair(
   };
 }
 
-export async function readDaemon(): Promise<Reading> {
-  const response = await fetch(`http://${DEMO_HOST}:${READINGS_PORT}`, { headers: { connection: "close" } });
+/** @param path with `/gc`, the daemon first collects its garbage */
+export async function readDaemon(path: "/" | "/gc" = "/"): Promise<Reading> {
+  const response = await fetch(`http://${DEMO_HOST}:${READINGS_PORT}${path}`, {
+    headers: { connection: "close" },
+  });
   return (await response.json()) as Reading;
 }

@@ -57,7 +57,7 @@ class Run {
   async playScenes(nodeCount: number): Promise<void> {
     const { workloads } = this.#host;
     const repeat = (what: string, kind: Kind, count: number, write: (step: number) => unknown) =>
-      this.#measure(what, () =>
+      this.#measureShort(what, () =>
         this.#byWatch(
           kind,
           Array.from({ length: count }, (_, step) => () => void write(step)),
@@ -70,8 +70,10 @@ class Run {
     await repeat("a DaemonSet's rollout", "slices", 1_000, (step) => workloads.replacePod("daemonSet", step));
     const { nodes, slices } = workloads.setZoneDown(true);
     // Both clusters measure equally many events, because the work of an idle daemon adds less to each event of a longer scene.
-    await this.#measure("a failed zone by watch: nodes", () => this.#byWatch("nodes", nodes.splice(0, 160)));
-    await this.#measure("a failed zone by watch: slices", () =>
+    await this.#measureShort("a failed zone by watch: nodes", () =>
+      this.#byWatch("nodes", nodes.splice(0, 160)),
+    );
+    await this.#measureShort("a failed zone by watch: slices", () =>
       this.#byWatch("slices", slices.splice(0, 2_000)),
     );
     await this.#measure("a failed zone by watch: the rest", () =>
@@ -98,6 +100,12 @@ class Run {
     const cores = (cpuMs - before.cpuMs) / (performance.now() - startMs);
     const what = `losses of the Lease, using ${cores.toFixed(2)} of ${REQUESTED_CORES} cores`;
     checkFigure(what, leaseLosses - before.leaseLosses, "", { atMost: 0 });
+  }
+
+  /** A collection of earlier garbage could cost more than a short scene. The long scenes include their collections. */
+  async #measureShort(what: string, play: () => Promise<number>): Promise<void> {
+    await readDaemon("/gc");
+    await this.#measure(what, play);
   }
 
   /** @param play returns the number of changed objects */

@@ -74,7 +74,8 @@ function serveReadings({ kubernetes, replica }: ClusterContext): void {
     if (wasLeader && !replica.isLeader) leaseLosses += 1;
     wasLeader = replica.isLeader;
   }, TICK_MS).unref();
-  const server = createServer((_request, response) => {
+  const server = createServer((request, response) => {
+    if (request.url === "/gc") globalThis.gc!();
     const reading: Reading = {
       cpuMs: totalMs(process.cpuUsage()),
       blockMs,
