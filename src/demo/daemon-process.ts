@@ -14,6 +14,8 @@ import { MODULE_EXTENSION } from "../runtime/command-names.ts";
 export const GC_FLAGS = [
   "--max-semi-space-size=4",
   "--heap-growing-percent=20",
+  // If CPU time is short, more threads that mark the heap would starve the main thread, and the leader would lose its Lease.
+  "--concurrent-marking-max-worker-num=1",
   "--expose-gc",
   "--invocation-count-for-feedback-allocation=100",
 ] as const;
