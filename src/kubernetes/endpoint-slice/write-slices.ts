@@ -67,6 +67,8 @@ interface SlicesWritten {
   readonly isSettled: boolean;
   /** Slices to which endpoints are moving from other slices: see {@link repeatMoved}. */
   readonly receiving: readonly ReceivingSlice[];
+  /** The slices of the import before these writes. */
+  readonly before: readonly EndpointSliceObject[];
 }
 
 /** A slice whose {@link MOVED_ANNOTATION} is `leaving`, as the API server has it. */
@@ -148,6 +150,7 @@ const NOTHING_PLANNED: SlicesWritten = {
   missingPorts: new Set(),
   isSettled: true,
   receiving: [],
+  before: [],
 };
 
 /** Returns the slices of an import for which the cache includes Causeway's last write. */
@@ -175,7 +178,7 @@ function isCurrent(key: string, { informers, writer }: SliceContext): boolean {
 export async function repeatMoved(
   service: ServiceName,
   { plans, leftBehind = [] }: PlannedSlices,
-  { receiving }: SlicesWritten,
+  { receiving, before }: SlicesWritten,
   context: SliceContext,
   outcome: ReconcileOutcome,
   signal: AbortSignal,
@@ -185,9 +188,13 @@ export async function repeatMoved(
     const key = keyOf(meta);
     return context.informers.slices.get(key) !== undefined && isCurrent(key, context);
   };
-  const moves = new EndpointMoves(plans, [...currentSlices(service, context), ...leftBehind.filter(exists)]);
+  const after = currentSlices(service, context);
+  const [begun, unfinished] = [new EndpointMoves(plans, before), new EndpointMoves(plans, after)];
+  const fromBuiltIn = new EndpointMoves(plans, leftBehind.filter(exists));
   for (const { plan, object, observed } of receiving) {
-    if (moves.isReceiving(plan)) continue;
+    if (unfinished.isReceiving(plan)) continue;
+    // The slices of Kubernetes stay while a write of the Service hangs. A move between our own slices must not wait for them.
+    if (fromBuiltIn.isReceiving(plan) && !begun.isReceiving(plan)) continue;
     const annotations = { ...fields(object.metadata.annotations), [MOVED_ANNOTATION]: "left" };
     const repeated = { ...object, metadata: { ...object.metadata, annotations } };
     const result = await context.writer.replace(ENDPOINT_SLICES, repeated, observed, signal);
@@ -236,6 +243,7 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
     missingPorts: new Set(missingPorts.map(({ protocol, name }) => `${protocol}/${name}`)),
     isSettled: firstFailed === undefined,
     receiving: run.receiving,
+    before: run.observed,
   };
 }
 

@@ -89,6 +89,17 @@ for (const [trouble, fate] of Object.entries({
     }
   });
 
+test("Cilium keeps local pods that move to another slice while the removal of the selector hangs", async () => {
+  await using scene = await begin(HANGING, "cilium");
+  scene.setDownNodes(EAST, new Set(["node-0"]));
+  await scene.passTime(3_000);
+  for (const name of ["web", "http"]) {
+    scene.renamePort(name);
+    await scene.passTime(3_000);
+    assert.deepEqual(scene.cluster.missingInCilium(CART), []);
+  }
+});
+
 for (const fate of [SLOW, LATE]) {
   test(`a first promotion never leads to two databases (the write ${fate.result === "late" ? "times out" : "is slow"})`, async () => {
     await using scene = await begin(fate);
