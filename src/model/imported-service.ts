@@ -126,7 +126,7 @@ export type Eligibility =
       readonly primary: ClusterId;
       readonly term: number;
       readonly isLost?: true;
-      /** The cluster would otherwise be `expired`. */
+      /** The cluster has been unreachable for `failover.expireAfterSeconds`. */
       readonly isExpired?: true;
     }
   /** The same for a standby whose cluster has forgotten the terms. */

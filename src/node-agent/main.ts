@@ -11,7 +11,7 @@ import { isInPod, watchList } from "./watch-list.ts";
 
 const TABLE_INTERVAL_MS = 250;
 const HANDSHAKES_INTERVAL_MS = 1_000;
-/** The agent exits after this many failures of `nft` in a row, so that its pod shows the fault. Resets work without `conntrack`. */
+/** The agent exits after this many failed writes of its table in a row, so that its pod shows the fault. Resets work without `conntrack`. */
 const MAX_FAILURES = 10;
 
 const stop = new AbortController();

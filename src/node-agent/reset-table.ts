@@ -91,7 +91,10 @@ export class ResetTable {
     // While the removal of an address waits for its commit, the rules must not stay active.
     if (new Set(this.#listed).isSubsetOf(new Set(addresses)))
       await this.#withRules((heartbeat) => heartbeat.send());
-    if (this.#heartbeat) await this.#logResets();
+    if (!this.#heartbeat) return;
+    await this.#logResets().catch((error: unknown) =>
+      log("warn", { error: messageOf(error) }, "cannot count the resets"),
+    );
   }
 
   /** Runs a step unless the rules are missing. If it fails, they count as missing. */
