@@ -41,12 +41,13 @@ export function addPowerLossScenes(): void {
 
   // Several busy clients at once would take the CPU time that kube-proxy needs.
   for (const settings of WITH_AGENT)
-    test(`the ${settings}: lost handshakes cost a busy client nothing later than 5 s after the failover`, () =>
-      observeBusyClient(settings));
+    test(`the ${settings}: a busy client loses no connection later than 5 s after the failover`, async () =>
+      assert.equal((await observeBusyClient(settings)).lateLosses, 0));
 
-  test("the agent does the same for a busy client with a round trip of 100 ms", async () => {
+  test("with the agent and a round trip of 100 ms, only entries of answered connections cause late losses for a busy client", async () => {
     await using _delay = await delayWest();
-    await observeBusyClient("agent, nftables");
+    const { lateLosses, reused } = await observeBusyClient("agent, nftables");
+    assert.ok(lateLosses <= reused);
   });
 }
 
@@ -59,10 +60,12 @@ async function delayWest(): Promise<AsyncDisposable> {
 }
 
 /**
- * The agent never deletes the entry of a connection that west has answered. The kernel counts the handshakes that such an entry
- * leads to west, and no other connection may be lost.
+ * The agent never deletes the entry of a connection that west has answered. The kernel counts the SYNs that such an entry
+ * leads to west: `reused`.
  */
-async function observeBusyClient(settings: keyof typeof AGENT_NODES): Promise<void> {
+async function observeBusyClient(
+  settings: keyof typeof AGENT_NODES,
+): Promise<Record<"lateLosses" | "reused", number>> {
   const node = AGENT_NODES[settings];
   await using undo = new AsyncDisposableStack();
   const answered = `-m conntrack --ctstatus SEEN_REPLY --ctreplsrc ${west.facts.podCidrs[0]}`;
@@ -77,8 +80,8 @@ async function observeBusyClient(settings: keyof typeof AGENT_NODES): Promise<vo
   console.log(
     `  Lost later than 5 s: ${late.length}. SYNs that met the entry of an answered connection: ${reused}`,
   );
-  assert.ok(late.length <= reused, `losses ${late.map((ms) => seconds(ms)).join(", ")} s after the failover`);
   assert.ok(pod.results.of("busy", Date.now() - 5_000).length > 0, "the log has ended");
+  return { lateLosses: late.length, reused };
 }
 
 async function losePowerRepeatedly(title: string): Promise<readonly Run[]> {
