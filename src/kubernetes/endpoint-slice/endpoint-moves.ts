@@ -12,6 +12,13 @@ import type { WorkQueue } from "../reconcile/workqueue.ts";
 /** Makes a planned endpoint a reserve. Only ready endpoints have hints. */
 export const RESERVE = { ...RESERVE_CONDITIONS, forZones: [], forNodes: [] } as const;
 
+const LEAVING = "leaving";
+
+/** Whether a value of {@link MOVED_ANNOTATION} is that of step 1 of {@link EndpointMoves}. */
+export function isLeaving(annotation: string | undefined): boolean {
+  return annotation?.startsWith(LEAVING) === true;
+}
+
 /** An endpoint that gets traffic in a planned slice. */
 interface Place {
   readonly target: SlicePlan;
@@ -28,9 +35,12 @@ interface Unmoved extends Place {
  *
  * If an endpoint is in two slices and one of them loses it, Cilium 1.18 to 1.20 drops the endpoint until the other slice changes
  * (pkg/loadbalancer/reflectors/k8s.go). So the slice that keeps the endpoint is written three times:
- * 1. with {@link MOVED_ANNOTATION} set to `leaving`, before the other slice loses the endpoint;
+ * 1. with {@link MOVED_ANNOTATION} set to `leaving-<count>`, before the other slice loses the endpoint;
  * 2. with the value `left`, right after that: Cilium usually processes both changes together, and drops nothing;
  * 3. without the annotation after a second, for nodes that processed the changes separately.
+ *
+ * The count is the number of endpoints that other slices have yet to lose. One of these slices can stay for a long time, for
+ * example while a webhook hangs. Each other loss changes the count, so it causes a write even if step 2 fails.
  *
  * A new leader sees in the annotation which step is missing.
  */
@@ -38,8 +48,8 @@ export class EndpointMoves {
   readonly #plans: readonly SlicePlan[];
   /** The endpoints of each slice as the API server has it. */
   readonly #written = new Map<string, ReachedEndpoints>();
-  /** Keys of the endpoints that one slice loses and another one keeps or gets. */
-  readonly #moving = new Set<number>();
+  /** The number of slices that lose an endpoint which another slice keeps or gets, by the key of the endpoint. */
+  readonly #moving = new Map<number, number>();
   /** Names of the slices that lose a moving endpoint. */
   readonly #losing = new Set<string>();
   /** By the key of the endpoint. Built when it is first needed. */
@@ -60,16 +70,18 @@ export class EndpointMoves {
       this.#written.set(name, reached);
       for (const key of reached.keys()) {
         if (!wanted.has(key) || planned.get(name)?.has(key)) continue;
-        this.#moving.add(key);
+        this.#moving.set(key, (this.#moving.get(key) ?? 0) + 1);
         this.#losing.add(name);
       }
     }
   }
 
-  /** Whether a planned slice has endpoints that another slice loses. */
-  isReceiving(plan: SlicePlan): boolean {
-    if (this.#moving.size === 0 || !isRead(plan.labels)) return false;
-    return [...keysOf(plan)].some((key) => this.#moving.has(key));
+  /** @returns the value for step 1; undefined if no endpoint moves to the planned slice */
+  annotationOf(plan: SlicePlan): string | undefined {
+    if (this.#moving.size === 0 || !isRead(plan.labels)) return undefined;
+    let count = 0;
+    for (const key of keysOf(plan)) count += this.#moving.get(key) ?? 0;
+    return count === 0 ? undefined : `${LEAVING}-${count}`;
   }
 
   isLosing(name: string): boolean {
@@ -211,8 +223,8 @@ export class Pauses {
 /** Decides which slices have {@link MOVED_ANNOTATION}, and for how long. */
 export class MovedSlices {
   readonly #pauses: Pauses;
-  /** Slices that could not be written with `leaving` before another slice lost endpoints. */
-  readonly #unannounced = new Map<ServiceName, ReadonlySet<string>>();
+  /** The annotations that could not be written before another slice lost endpoints, by slice name. */
+  readonly #unannounced = new Map<ServiceName, ReadonlyMap<string, string>>();
 
   constructor(pauses: Pauses) {
     this.#pauses = pauses;
@@ -226,8 +238,10 @@ export class MovedSlices {
     moves: EndpointMoves,
   ): ReadonlyMap<string, string> {
     const unannounced = this.#unannounced.get(service);
-    const isLeaving = (plan: SlicePlan) => moves.isReceiving(plan) || unannounced?.has(plan.name) === true;
-    const leaving = plans.filter(isLeaving).map(({ name }) => [name, "leaving"] as const);
+    const leaving = plans.flatMap((plan) => {
+      const value = unannounced?.get(plan.name) ?? moves.annotationOf(plan);
+      return value === undefined ? [] : [[plan.name, value] as const];
+    });
     const annotated = observed.flatMap(({ meta }) => {
       const value = meta.annotations[MOVED_ANNOTATION];
       return value === undefined ? [] : [[meta.name, value] as const];
@@ -237,10 +251,10 @@ export class MovedSlices {
     return new Map([...annotated, ...leaving]);
   }
 
-  /** @param slices names of the slices that still have to be written with `leaving` */
-  setUnannounced(service: ServiceName, slices: readonly string[]): void {
-    if (slices.length === 0) this.#unannounced.delete(service);
-    else this.#unannounced.set(service, new Set(slices));
+  /** @param annotations the values for step 1 that still have to be written, by slice name */
+  setUnannounced(service: ServiceName, annotations: ReadonlyMap<string, string>): void {
+    if (annotations.size === 0) this.#unannounced.delete(service);
+    else this.#unannounced.set(service, annotations);
   }
 
   forget(service: ServiceName): void {

@@ -19,7 +19,7 @@ import type { ControllerContext } from "../reconcile/controller-context.ts";
 import type { NameWaiters } from "../reconcile/name-waiters.ts";
 import type { Observed, WritableObject } from "../reconcile/object-writer.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
-import { EndpointMoves, isRead, type MovedSlices } from "./endpoint-moves.ts";
+import { EndpointMoves, isLeaving, isRead, type MovedSlices } from "./endpoint-moves.ts";
 import type { FinalWrites } from "./final-writes.ts";
 import { type KeptPorts, PortHandover, withKeptPorts } from "./port-handover.ts";
 import { removeSlice } from "./remove-slice.ts";
@@ -67,11 +67,9 @@ interface SlicesWritten {
   readonly isSettled: boolean;
   /** Slices to which endpoints are moving from other slices: see {@link repeatMoved}. */
   readonly receiving: readonly ReceivingSlice[];
-  /** The slices of the import before these writes. */
-  readonly before: readonly EndpointSliceObject[];
 }
 
-/** A slice whose {@link MOVED_ANNOTATION} is `leaving`, as the API server has it. */
+/** A slice in step 1 of {@link EndpointMoves}, as the API server has it. */
 interface ReceivingSlice {
   readonly plan: SlicePlan;
   readonly object: WritableObject;
@@ -150,7 +148,6 @@ const NOTHING_PLANNED: SlicesWritten = {
   missingPorts: new Set(),
   isSettled: true,
   receiving: [],
-  before: [],
 };
 
 /** Returns the slices of an import for which the cache includes Causeway's last write. */
@@ -172,13 +169,13 @@ function isCurrent(key: string, { informers, writer }: SliceContext): boolean {
 
 /**
  * Step 2 of {@link EndpointMoves}: sets {@link MOVED_ANNOTATION} to `left` on each slice to which endpoints have moved. This
- * happens only after the endpoints are removed from their old slices.
+ * happens only after an old slice has lost some of them.
  * @param written the result of {@link writeSlices}
  */
 export async function repeatMoved(
   service: ServiceName,
   { plans, leftBehind = [] }: PlannedSlices,
-  { receiving, before }: SlicesWritten,
+  { receiving }: SlicesWritten,
   context: SliceContext,
   outcome: ReconcileOutcome,
   signal: AbortSignal,
@@ -188,14 +185,11 @@ export async function repeatMoved(
     const key = keyOf(meta);
     return context.informers.slices.get(key) !== undefined && isCurrent(key, context);
   };
-  const after = currentSlices(service, context);
-  const [begun, unfinished] = [new EndpointMoves(plans, before), new EndpointMoves(plans, after)];
-  const fromBuiltIn = new EndpointMoves(plans, leftBehind.filter(exists));
+  const moves = new EndpointMoves(plans, [...currentSlices(service, context), ...leftBehind.filter(exists)]);
   for (const { plan, object, observed } of receiving) {
-    if (unfinished.isReceiving(plan)) continue;
-    // The slices of Kubernetes stay while a write of the Service hangs. A move between our own slices must not wait for them.
-    if (fromBuiltIn.isReceiving(plan) && !begun.isReceiving(plan)) continue;
-    const annotations = { ...fields(object.metadata.annotations), [MOVED_ANNOTATION]: "left" };
+    const before = fields(object.metadata.annotations);
+    if (before[MOVED_ANNOTATION] === moves.annotationOf(plan)) continue;
+    const annotations = { ...before, [MOVED_ANNOTATION]: "left" };
     const repeated = { ...object, metadata: { ...object.metadata, annotations } };
     const result = await context.writer.replace(ENDPOINT_SLICES, repeated, observed, signal);
     outcome.add(`EndpointSlice ${keyOf(object.metadata)}`, result);
@@ -228,11 +222,9 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
     moves.written(plan);
     waiting.delete(plan);
   }
-  const unannounced = [...waiting].filter(({ name }) => moved.get(name) === "leaving");
-  context.moved.setUnannounced(
-    run.service,
-    unannounced.map(({ name }) => name),
-  );
+  const unwritten = new Set(Array.from(waiting, ({ name }) => name));
+  const unannounced = [...moved].filter(([name, value]) => unwritten.has(name) && isLeaving(value));
+  context.moved.setUnannounced(run.service, new Map(unannounced));
   const incomplete = [...waiting].filter(
     (plan) => firstFailed !== undefined || usability(plan) < UNUSABLE || inheritedPorts(run, plan).length > 0,
   );
@@ -243,7 +235,6 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
     missingPorts: new Set(missingPorts.map(({ protocol, name }) => `${protocol}/${name}`)),
     isSettled: firstFailed === undefined,
     receiving: run.receiving,
-    before: run.observed,
   };
 }
 
@@ -334,7 +325,7 @@ async function writeSlice(
     isOwnedBy(observed, owner) &&
     writer.generated.isAppliedTo(observed.meta) &&
     isAsPlanned(observed, plan, annotation, altered);
-  if (isWritten && annotation !== "leaving") return "written";
+  if (isWritten && !isLeaving(annotation)) return "written";
   const object = sliceObject(namespace, plan, observed, owner, annotation);
   if (isWritten) {
     receiving.push({ plan, object, observed: observed.meta });
@@ -346,7 +337,7 @@ async function writeSlice(
   outcome.add(`EndpointSlice ${key}`, result);
   if (result.kind === "written") {
     altered.record(object, result.object);
-    const written = annotation === "leaving" ? decodeMeta(result.object, String, []) : undefined;
+    const written = isLeaving(annotation) ? decodeMeta(result.object, String, []) : undefined;
     if (written !== undefined) receiving.push({ plan, object, observed: written });
     return "written";
   }

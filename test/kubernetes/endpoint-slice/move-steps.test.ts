@@ -61,8 +61,8 @@ test("EndpointMoves counts only endpoints in use, in slices that kube-proxy read
     ["b"],
   );
   assert.deepEqual(
-    [...plans, planOf("e p ready1")].map((plan) => moves.isReceiving(plan)),
-    [true, false, false],
+    [...plans, planOf("e p ready1")].map((plan) => moves.annotationOf(plan)),
+    ["leaving-1", undefined, undefined],
   );
 });
 
@@ -82,11 +82,11 @@ test("MovedSlices removes the annotation a second after the last move, and remem
     ["", "a,left", "a,left", ""],
   );
   assert.deepEqual(requeued, [1_000, 1]);
-  moved.setUnannounced(CART, ["b"]);
-  assert.equal(await after(0), "a,left b,leaving");
-  moved.setUnannounced(CART, []);
+  moved.setUnannounced(CART, new Map([["b", "leaving-1"]]));
+  assert.equal(await after(0), "a,left b,leaving-1");
+  moved.setUnannounced(CART, new Map());
   assert.equal(await after(0), "a,left");
-  moved.setUnannounced(CART, ["b"]);
+  moved.setUnannounced(CART, new Map([["b", "leaving-1"]]));
   moved.forget(CART);
   assert.equal(await after(1_000), "a,left");
 });

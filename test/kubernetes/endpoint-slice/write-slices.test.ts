@@ -184,11 +184,11 @@ test("writeSlices lets a new slice inherit a port from the former slices of the 
 
 test("repeatMoved writes a slice again once the former slices have lost its endpoints", async () => {
   const [former, plans] = [sliceOf("a p ready1"), [planOf("b p ready1")]];
-  const [leaving, left] = ["b p ready1 (leaving)", "b p ready1 (left)"];
+  const [leaving, left] = ["b p ready1 (leaving-1)", "b p ready1 (left)"];
   assert.deepEqual(await writesOf([former], [planOf("a p"), ...plans]), [leaving, "a p", left]);
   assert.deepEqual(await writesOf([former], plans, { faults: { a: "refused" } }), [leaving]);
   assert.deepEqual(
-    await writesOf([sliceOf("b p ready1", {}, { annotations: { [MOVED_ANNOTATION]: "leaving" } })], plans),
+    await writesOf([sliceOf("b p ready1", {}, { annotations: { [MOVED_ANNOTATION]: "leaving-1" } })], plans),
     [left],
   );
   const leftBehind = [BUILT_IN];
@@ -200,12 +200,21 @@ test("repeatMoved writes a slice again once the former slices have lost its endp
   assert.deepEqual(await writesOf([], plans, { leftBehind }), [leaving, left]);
 });
 
+test("repeatMoved does not wait for a second former slice whose deletion is refused", async () => {
+  const former = [sliceOf("a p ready1"), sliceOf("c p ready2")];
+  assert.deepEqual(await writesOf(former, [planOf("b p ready1 ready2")], { faults: { c: "refused" } }), [
+    "b p ready1 ready2 (leaving-2)",
+    "delete shop/a",
+    "b p ready1 ready2 (left)",
+  ]);
+});
+
 test("writeSlices remembers a move that it could not announce", async () => {
   const plans = [planOf("b p ready1"), planOf("c p ready2")];
   const { context } = await reconcile([sliceOf("a p ready1")], plans, {
     faults: { b: "refused", c: "refused" },
   });
-  assert.deepEqual([...context.moved.plan(CART, plans, [], new EndpointMoves([], []))], [["b", "leaving"]]);
+  assert.deepEqual([...context.moved.plan(CART, plans, [], new EndpointMoves([], []))], [["b", "leaving-1"]]);
 });
 
 test("writeSlices records a write as final only if no step follows it", async () => {

@@ -3,7 +3,7 @@ import type { ApiResponse } from "../../../../src/kubernetes/client/response.ts"
 import type { Clock } from "../../../../src/runtime/clock.ts";
 import { status } from "../../../kubernetes/memory-api.ts";
 
-/** What happens to a write of a Service. `late`: the caller gets a timeout after a third of the time, and the write succeeds later. */
+/** What happens to a write. `late`: the caller gets a timeout after a third of the time, and the write succeeds later. */
 export interface WriteFate {
   readonly result: "succeeds" | "fails" | "late";
   readonly afterMs: number;
@@ -13,7 +13,10 @@ export const PROMPT: WriteFate = { result: "succeeds", afterMs: 10 };
 
 /** Delays what the daemon sends to the API server and receives from it. Kubernetes and the data planes are not delayed. */
 export class SlowApi {
+  /** Decides about the writes of Services. */
   nextFate: () => WriteFate = () => PROMPT;
+  /** Decides about the writes of all other kinds. */
+  fateOf: (request: ApiRequest) => WriteFate = () => PROMPT;
   /** By resource, such as `services`. */
   readonly watchLagsMs = new Map<string, number>();
   readonly #clock: Clock;
@@ -41,7 +44,9 @@ export class SlowApi {
 
   async #request(client: KubeClient, request: ApiRequest): Promise<ApiResponse> {
     if (request.method === "GET") return client.request(request);
-    const { result, afterMs } = /\/services(\/|$)/.test(request.path) ? this.nextFate() : PROMPT;
+    const { result, afterMs } = /\/services(\/|$)/.test(request.path)
+      ? this.nextFate()
+      : this.fateOf(request);
     const refusal = status(500, "InternalError", 'failed calling webhook "policy.example.com": timeout');
     // The server finishes the write even if the daemon has stopped.
     const response = this.#clock

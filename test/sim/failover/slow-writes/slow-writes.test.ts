@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { DataPlane } from "../../../../src/model/data-plane.ts";
 import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
 import { parseServiceName } from "../../../../src/model/names.ts";
+import { MOVED_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
 import { importProblems } from "../../../../src/problems/service-problems.ts";
 import { fields } from "../../../../src/text/json.ts";
 import { makeEndpoint, makeState, WEST } from "../../../resolve/builders.ts";
@@ -89,16 +90,28 @@ for (const [trouble, fate] of Object.entries({
     }
   });
 
-test("Cilium keeps local pods that move to another slice while the removal of the selector hangs", async () => {
-  await using scene = await begin(HANGING, "cilium");
-  scene.setDownNodes(EAST, new Set(["node-0"]));
-  await scene.passTime(3_000);
-  for (const name of ["web", "http"]) {
-    scene.renamePort(name);
+for (const result of ["succeeds", "fails"] as const)
+  test(`Cilium keeps local pods that change slices while the removal of the selector hangs (the move's last write ${result})`, async () => {
+    await using scene = await begin(HANGING, "cilium");
+    let lastWrites = 0;
+    scene.api.watchLagsMs.set("endpointslices", 200);
+    scene.api.fateOf = ({ body }) => {
+      if (!JSON.stringify(body ?? {}).includes(`"${MOVED_ANNOTATION}":"left"`)) return PROMPT;
+      lastWrites += 1;
+      return { ...PROMPT, result };
+    };
+    scene.setDownNodes(EAST, new Set(["node-0"]));
     await scene.passTime(3_000);
-    assert.deepEqual(scene.cluster.missingInCilium(CART), []);
-  }
-});
+    for (const name of ["web", "http"]) {
+      scene.renamePort(name);
+      await scene.passTime(3_000);
+      assert.deepEqual(scene.cluster.missingInCilium(CART), []);
+    }
+    const afterMoves = lastWrites;
+    assert.ok(afterMoves > 0);
+    await scene.passTime(60_000);
+    assert.equal(lastWrites, afterMoves, "the writes end");
+  });
 
 for (const fate of [SLOW, LATE]) {
   test(`a first promotion never leads to two databases (the write ${fate.result === "late" ? "times out" : "is slow"})`, async () => {
