@@ -11,6 +11,7 @@ import type { Evidence } from "./export-age.ts";
 import type { RecordChange } from "./hash-tree.ts";
 import type { ImportedObjects, MemoryBudget } from "./memory-budget.ts";
 import { type IndexQuota, OriginServices } from "./origin-services.ts";
+import { ServiceMap } from "./service-map.ts";
 import type { RecordRefusal } from "./withheld.ts";
 
 export interface ChangeSource {
@@ -41,7 +42,7 @@ export class ServiceIndex {
   readonly #names = new InternTable<ServiceName>(MAX_SHARED_NAMES);
   readonly #origins = new Map<ClusterId, OriginServices>();
   /** The origins that export each service, sorted. Includes origins that were passed to {@link restore} or {@link hide}. */
-  readonly #exporters = new Map<ServiceName, readonly ClusterId[]>();
+  readonly #exporters = new ServiceMap<readonly ClusterId[]>();
   readonly #importedBefore = new Set<ServiceName>();
   #changed = new Set<ServiceName>();
 
@@ -67,6 +68,10 @@ export class ServiceIndex {
 
   services(): IterableIterator<ServiceName> {
     return this.#exporters.keys();
+  }
+
+  servicesIn(namespace: string): readonly ServiceName[] {
+    return this.#exporters.keysIn(namespace);
   }
 
   /** Uses exports that were restored from the Kubernetes API instead of those in the origin's log, until {@link dropRestored}. */

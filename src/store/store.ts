@@ -85,6 +85,10 @@ export class Store {
     return this.#index.services();
   }
 
+  servicesIn(namespace: string): readonly ServiceName[] {
+    return this.#index.servicesIn(namespace);
+  }
+
   servicesOf(origin: ClusterId): Iterable<ServiceName> {
     return this.#index.of(origin)?.names() ?? [];
   }

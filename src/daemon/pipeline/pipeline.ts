@@ -6,7 +6,7 @@ import type { HealthCheck } from "../../health/health-check.ts";
 import { type ClusterChange, watchClusterChanges } from "../../kubernetes/cluster-changes.ts";
 import type { ControllerManager } from "../../kubernetes/controller-manager.ts";
 import { type MemberView, withoutPast } from "../../model/member.ts";
-import { type ClusterId, namespaceOf, type ServiceName } from "../../model/names.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { PathView } from "../../model/path.ts";
 import type { Shift } from "../../resolve/report/traffic-shift.ts";
 import { servicesWithLostEndpoints } from "../../resolve/table/lost-endpoints.ts";
@@ -221,7 +221,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
         break;
       case "failover":
       case "namespace":
-        this.#enqueueNamespace(change.namespace);
+        this.resolver.enqueue(this.store.servicesIn(change.namespace));
         break;
       case "ownAddresses":
         this.#onOwnAddressesChanged(change.ranges);
@@ -261,11 +261,6 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
     this.grants.translations = translations;
     this.resolver.enqueueAll();
     this.#onMembersChanged();
-  }
-
-  #enqueueNamespace(namespace: string): void {
-    const services = [...this.store.services()];
-    this.resolver.enqueue(services.filter((service) => namespaceOf(service) === namespace));
   }
 
   #onExportsComplete(): void {

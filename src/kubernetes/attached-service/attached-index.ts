@@ -1,6 +1,6 @@
 import { MAX_ATTACHED_PER_IMPORT } from "../../model/attached-service.ts";
 import type { ServiceName } from "../../model/names.ts";
-import { KeyIndex } from "../informer/key-index.ts";
+import { KeyIndex } from "../../runtime/key-index.ts";
 
 /**
  * Finds the Services that are attached to an import. Only the first {@link MAX_ATTACHED_PER_IMPORT} are admitted, and the others

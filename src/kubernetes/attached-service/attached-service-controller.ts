@@ -1,16 +1,11 @@
 import type { ImportedService } from "../../model/imported-service.ts";
-import {
-  type ClusterId,
-  isServiceName,
-  namespaceOf,
-  parseServiceName,
-  type ServiceName,
-} from "../../model/names.ts";
+import { type ClusterId, isServiceName, parseServiceName, type ServiceName } from "../../model/names.ts";
 import type { ClusterWarning } from "../../problems/facts.ts";
 import type { Attachment } from "../../resolve/attach/attach-import.ts";
 import { planAttachedSlices } from "../../resolve/attach/attached-slices.ts";
 import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
 import { type Explanation, explain, type NetworkFacts } from "../../resolve/report/explain.ts";
+import { ServiceMap } from "../../store/service-map.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { MovedSlices, Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
@@ -50,7 +45,7 @@ export class AttachedServiceController {
   readonly #slices: SliceContext;
   readonly #returning: ReturningEndpoints;
   readonly #events: AttachmentEvents;
-  readonly #reports = new Map<ServiceName, AttachmentReport>();
+  readonly #reports = new ServiceMap<AttachmentReport>();
   /** Services that have been annotated since their last reconcile. */
   readonly #annotated = new Set<string>();
 
@@ -162,8 +157,7 @@ export class AttachedServiceController {
     });
     // An annotation of the namespace can permit slices that the admission policy has refused.
     informers.namespaces.onChange((namespace) => {
-      for (const key of this.#reports.keys())
-        if (namespaceOf(key) === namespace) this.queue.add(key, { afterMs: ADMISSION_DELAY_MS });
+      for (const key of this.#reports.keysIn(namespace)) this.queue.add(key, { afterMs: ADMISSION_DELAY_MS });
     });
     local.dataPlane.onChange(() => this.enqueueAll());
   }

@@ -1,7 +1,7 @@
 import { byText } from "../../model/names.ts";
 import type { ClusterWarning } from "../../problems/facts.ts";
+import { KeyIndex } from "../../runtime/key-index.ts";
 import type { Informers } from "./informers.ts";
-import { KeyIndex } from "./key-index.ts";
 import { otherImporterOf } from "./slice-owner.ts";
 
 /** Limits the number of warnings, because the names of controllers come from labels, which any user can set. */

@@ -1,8 +1,8 @@
 import { Counts } from "../../model/counts.ts";
 import { isPlatformNamespace } from "../../model/names.ts";
+import { KeyIndex } from "../../runtime/key-index.ts";
 import { keyOf } from "../objects/resources.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
-import { KeyIndex } from "./key-index.ts";
 import type { Lister } from "./lister.ts";
 import { isOfSelectedPods, ownerOf } from "./slice-owner.ts";
 

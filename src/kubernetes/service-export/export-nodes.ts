@@ -2,8 +2,8 @@ import { namespaceOf, type ServiceName } from "../../model/names.ts";
 import { isEndpointAddress } from "../../model/network/address.ts";
 import type { OwnPod, PodOnNode } from "../../model/node.ts";
 import type { Endpoint, ExternalAddresses, ServiceExportState } from "../../model/record.ts";
+import { KeyIndex } from "../../runtime/key-index.ts";
 import type { Informers } from "../informer/informers.ts";
-import { KeyIndex } from "../informer/key-index.ts";
 import { isOfSelectedPods } from "../informer/slice-owner.ts";
 import type { EndpointSliceObject, NodeObject } from "../objects/types.ts";
 

@@ -1,8 +1,9 @@
 import { DaemonError } from "../../model/errors.ts";
-import { isServiceName, namespaceOf, type ServiceName } from "../../model/names.ts";
+import { isServiceName, type ServiceName } from "../../model/names.ts";
 import { AddressRanges } from "../../model/network/ranges.ts";
 import type { ServiceExportState } from "../../model/record.ts";
 import { markUnusable } from "../../resolve/terms/own-export.ts";
+import { ServiceMap } from "../../store/service-map.ts";
 import type { FollowedTerms } from "../clusterset-member/followed-terms.ts";
 import { RemovalGuard, type RemovalResult, type Retained } from "../crd-removal/removal-guard.ts";
 import { ownerOf } from "../informer/slice-owner.ts";
@@ -57,7 +58,7 @@ export class ServiceExportController implements Disposable {
   readonly #decisions = new Map<string, ExportDecision>();
   readonly #decisionHandlers: ((key: string) => void)[] = [];
   /** The last known ServiceExport of each published record. */
-  readonly #published = new Map<ServiceName, ServiceExportObject>();
+  readonly #published = new ServiceMap<ServiceExportObject>();
   readonly #retained = new Map<string, Retained>();
   /** For each Service whose EndpointSlices do not have its new port names yet: when this was first seen (monotonic). */
   readonly #portsAheadSinceMs = new Map<string, number>();
@@ -141,8 +142,7 @@ export class ServiceExportController implements Disposable {
     // A watch that was interrupted can report a new namespace later than its exports.
     namespaces.onChange((namespace, next, previous) => {
       if (previous === undefined || next?.meta.uid === previous.meta.uid) return;
-      for (const service of this.#published.keys())
-        if (namespaceOf(service) === namespace) this.#enqueue(service);
+      for (const service of this.#published.keysIn(namespace)) this.#enqueue(service);
     });
     exports.onState((state) => {
       if (state !== "synced") return;

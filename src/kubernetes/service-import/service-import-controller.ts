@@ -9,11 +9,11 @@ import {
 } from "../../model/names.ts";
 import { OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
 import { type DesiredService, desiredService } from "../../resolve/outputs/desired-import-and-service.ts";
+import { KeyIndex } from "../../runtime/key-index.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
-import { KeyIndex } from "../informer/key-index.ts";
 import { isOfSelectedPods, ownerOf } from "../informer/slice-owner.ts";
 import { isCopiedService } from "../objects/copies.ts";
 import { apiVersionOf, keyOf, resourceName, SERVICE_IMPORTS } from "../objects/resources.ts";

@@ -2,7 +2,7 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
 import type { ClusterWarning } from "../../problems/facts.ts";
-import { KeyIndex } from "../informer/key-index.ts";
+import { KeyIndex } from "../../runtime/key-index.ts";
 import { ownerOf } from "../informer/slice-owner.ts";
 import { keyOf, objectKey } from "../objects/resources.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
