@@ -81,6 +81,7 @@ export class Informers implements AsyncDisposable {
   readonly sliceIndex: SliceIndex;
   readonly intern = createStringInterner();
   readonly all: AnyInformer[] = [];
+  readonly #sharePorts = createJsonInterner();
   readonly #options: InformersOptions;
   /** EndpointSlices that Causeway has written, with their endpoints. Undefined after a call of {@link takeOwnSlices}. */
   #ownSlices: Map<string, EndpointSliceObject> | undefined = new Map();
@@ -141,7 +142,7 @@ export class Informers implements AsyncDisposable {
   }
 
   #decodeSlice(raw: unknown): EndpointSliceObject | undefined {
-    const slice = decodeEndpointSlice(raw, this.intern, "foreign");
+    const slice = decodeEndpointSlice(raw, this.intern, "foreign", this.#sharePorts);
     if (!slice?.isManaged || this.#ownSlices === undefined) return slice;
     const complete = decodeEndpointSlice(raw, this.intern, "all");
     if (complete !== undefined) this.#ownSlices.set(keyOf(complete.meta), complete);

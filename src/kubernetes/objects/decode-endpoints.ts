@@ -76,7 +76,7 @@ export function readEndpoints(
       ports,
     });
   }
-  return endpoints;
+  return tight(endpoints);
 }
 
 /** Lists what {@link readEndpoints} and {@link readEndpointPorts} have left out of an EndpointSlice. */

@@ -59,7 +59,7 @@ import {
 } from "./decode-metadata.ts";
 import { parseDrain } from "./drain-annotation.ts";
 import { type AnnotatedKind, findIgnoredAnnotations } from "./ignored-annotations.ts";
-import type { StringInterner } from "./interners.ts";
+import type { JsonInterner, StringInterner } from "./interners.ts";
 import { packReached, readReached } from "./reached-endpoints.ts";
 import { sliceDigest } from "./slice-content.ts";
 import type {
@@ -138,6 +138,7 @@ export function decodeEndpointSlice(
   raw: unknown,
   intern: StringInterner,
   keep: KeepContent,
+  share: JsonInterner = (value) => value,
 ): EndpointSliceObject | undefined {
   const isManaged = fields(fields(fields(raw).metadata).labels)[SLICE_MANAGED_BY_LABEL] === SLICE_MANAGED_BY;
   const meta = decodeMeta(raw, intern, isManaged ? "all" : FOREIGN_SLICE_LABELS);
@@ -145,7 +146,7 @@ export function decodeEndpointSlice(
   const slice = fields(raw);
   const addressType = isIpFamily(slice.addressType) ? slice.addressType : "other";
   const isKept = addressType !== "other" && (keep === "all" || !isManaged);
-  const ports = readEndpointPorts(slice.ports, intern);
+  const { ports } = share({ ports: readEndpointPorts(slice.ports, intern) });
   const endpoints = isKept ? readEndpoints(slice.endpoints, addressType, ports, intern) : [];
   const omissions = isManaged ? [] : findOmissions(slice, { ports, endpoints });
   const reached = isManaged ? packReached(readReached(slice.endpoints)) : "";

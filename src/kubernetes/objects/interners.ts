@@ -9,7 +9,7 @@ export function createStringInterner(maxEntries = 16_384): StringInterner {
 }
 
 /** Returns a copy of a JSON object that shares its parts with earlier objects where they are equal. */
-type JsonInterner = <T extends object | undefined>(value: T) => T;
+export type JsonInterner = <T extends object | undefined>(value: T) => T;
 
 /** Maximum length of a shared part as JSON. Longer parts are rarely equal, but their own parts may be. */
 const MAX_JSON_LENGTH = 256;
