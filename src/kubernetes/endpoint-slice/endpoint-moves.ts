@@ -12,11 +12,13 @@ import type { WorkQueue } from "../reconcile/workqueue.ts";
 /** Makes a planned endpoint a reserve. Only ready endpoints have hints. */
 export const RESERVE = { ...RESERVE_CONDITIONS, forZones: [], forNodes: [] } as const;
 
-const LEAVING = "leaving";
+/** Version 0.7.0 and older write no count. */
+const LEAVING = /^leaving(?:-(\d{1,9}))?$/;
 
-/** Whether a value of {@link MOVED_ANNOTATION} is that of step 1 of {@link EndpointMoves}. */
-export function isLeaving(annotation: string | undefined): boolean {
-  return annotation?.startsWith(LEAVING) === true;
+/** The count in a value of {@link MOVED_ANNOTATION}; 0 unless the slice is in step 1 of {@link EndpointMoves}. */
+export function leavingCountOf(annotation: string | undefined): number {
+  const match = LEAVING.exec(annotation ?? "");
+  return match === null ? 0 : Number(match[1] ?? 1);
 }
 
 /** An endpoint that gets traffic in a planned slice. */
@@ -40,7 +42,7 @@ interface Unmoved extends Place {
  * 3. without the annotation after a second, for nodes that processed the changes separately.
  *
  * The count is the number of endpoints that other slices have yet to lose. One of these slices can stay for a long time, for
- * example while a webhook hangs. Each other loss changes the count, so it causes a write even if step 2 fails.
+ * example while a webhook hangs. So steps 1 and 2 are repeated whenever the count changes.
  *
  * A new leader sees in the annotation which step is missing.
  */
@@ -76,12 +78,12 @@ export class EndpointMoves {
     }
   }
 
-  /** @returns the value for step 1; undefined if no endpoint moves to the planned slice */
-  annotationOf(plan: SlicePlan): string | undefined {
-    if (this.#moving.size === 0 || !isRead(plan.labels)) return undefined;
+  /** Counts the endpoints of a planned slice that other slices have yet to lose. */
+  countLeaving(plan: SlicePlan): number {
+    if (this.#moving.size === 0 || !isRead(plan.labels)) return 0;
     let count = 0;
     for (const key of keysOf(plan)) count += this.#moving.get(key) ?? 0;
-    return count === 0 ? undefined : `${LEAVING}-${count}`;
+    return count;
   }
 
   isLosing(name: string): boolean {
@@ -239,8 +241,9 @@ export class MovedSlices {
   ): ReadonlyMap<string, string> {
     const unannounced = this.#unannounced.get(service);
     const leaving = plans.flatMap((plan) => {
-      const value = unannounced?.get(plan.name) ?? moves.annotationOf(plan);
-      return value === undefined ? [] : [[plan.name, value] as const];
+      // With the higher count, each loss since the last write of the slice leads to step 2.
+      const count = Math.max(leavingCountOf(unannounced?.get(plan.name)), moves.countLeaving(plan));
+      return count === 0 ? [] : [[plan.name, `leaving-${count}`] as const];
     });
     const annotated = observed.flatMap(({ meta }) => {
       const value = meta.annotations[MOVED_ANNOTATION];

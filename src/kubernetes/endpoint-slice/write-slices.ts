@@ -8,7 +8,7 @@ import {
 } from "../../model/well-known-labels.ts";
 import { withoutIdleUdpPorts } from "../../resolve/outputs/data-plane-slices.ts";
 import type { SlicePlan } from "../../resolve/outputs/plan-slices.ts";
-import { fields } from "../../text/json.ts";
+import { stringMap } from "../../text/json.ts";
 import type { Lister } from "../informer/lister.ts";
 import type { SliceIndex } from "../informer/slice-index.ts";
 import { decodeMeta } from "../objects/decode-metadata.ts";
@@ -19,7 +19,7 @@ import type { ControllerContext } from "../reconcile/controller-context.ts";
 import type { NameWaiters } from "../reconcile/name-waiters.ts";
 import type { Observed, WritableObject } from "../reconcile/object-writer.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
-import { EndpointMoves, isLeaving, isRead, type MovedSlices } from "./endpoint-moves.ts";
+import { EndpointMoves, isRead, leavingCountOf, type MovedSlices } from "./endpoint-moves.ts";
 import type { FinalWrites } from "./final-writes.ts";
 import { type KeptPorts, PortHandover, withKeptPorts } from "./port-handover.ts";
 import { removeSlice } from "./remove-slice.ts";
@@ -169,7 +169,7 @@ function isCurrent(key: string, { informers, writer }: SliceContext): boolean {
 
 /**
  * Step 2 of {@link EndpointMoves}: sets {@link MOVED_ANNOTATION} to `left` on each slice to which endpoints have moved. This
- * happens only after an old slice has lost some of them.
+ * happens once the count of step 1 no longer holds.
  * @param written the result of {@link writeSlices}
  */
 export async function repeatMoved(
@@ -187,8 +187,8 @@ export async function repeatMoved(
   };
   const moves = new EndpointMoves(plans, [...currentSlices(service, context), ...leftBehind.filter(exists)]);
   for (const { plan, object, observed } of receiving) {
-    const before = fields(object.metadata.annotations);
-    if (before[MOVED_ANNOTATION] === moves.annotationOf(plan)) continue;
+    const before = stringMap(object.metadata.annotations);
+    if (leavingCountOf(before[MOVED_ANNOTATION]) === moves.countLeaving(plan)) continue;
     const annotations = { ...before, [MOVED_ANNOTATION]: "left" };
     const repeated = { ...object, metadata: { ...object.metadata, annotations } };
     const result = await context.writer.replace(ENDPOINT_SLICES, repeated, observed, signal);
@@ -223,7 +223,7 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
     waiting.delete(plan);
   }
   const unwritten = new Set(Array.from(waiting, ({ name }) => name));
-  const unannounced = [...moved].filter(([name, value]) => unwritten.has(name) && isLeaving(value));
+  const unannounced = [...moved].filter(([name, value]) => unwritten.has(name) && leavingCountOf(value) > 0);
   context.moved.setUnannounced(run.service, new Map(unannounced));
   const incomplete = [...waiting].filter(
     (plan) => firstFailed !== undefined || usability(plan) < UNUSABLE || inheritedPorts(run, plan).length > 0,
@@ -325,7 +325,8 @@ async function writeSlice(
     isOwnedBy(observed, owner) &&
     writer.generated.isAppliedTo(observed.meta) &&
     isAsPlanned(observed, plan, annotation, altered);
-  if (isWritten && !isLeaving(annotation)) return "written";
+  const isLeaving = leavingCountOf(annotation) > 0;
+  if (isWritten && !isLeaving) return "written";
   const object = sliceObject(namespace, plan, observed, owner, annotation);
   if (isWritten) {
     receiving.push({ plan, object, observed: observed.meta });
@@ -337,7 +338,7 @@ async function writeSlice(
   outcome.add(`EndpointSlice ${key}`, result);
   if (result.kind === "written") {
     altered.record(object, result.object);
-    const written = isLeaving(annotation) ? decodeMeta(result.object, String, []) : undefined;
+    const written = isLeaving ? decodeMeta(result.object, String, []) : undefined;
     if (written !== undefined) receiving.push({ plan, object, observed: written });
     return "written";
   }

@@ -146,6 +146,7 @@ export function decodeEndpointSlice(
   const slice = fields(raw);
   const addressType = isIpFamily(slice.addressType) ? slice.addressType : "other";
   const isKept = addressType !== "other" && (keep === "all" || !isManaged);
+  // The interner shares the parts of its argument, and copies the argument itself.
   const { ports } = share({ ports: readEndpointPorts(slice.ports, intern) });
   const endpoints = isKept ? readEndpoints(slice.endpoints, addressType, ports, intern) : [];
   const omissions = isManaged ? [] : findOmissions(slice, { ports, endpoints });

@@ -61,9 +61,20 @@ test("EndpointMoves counts only endpoints in use, in slices that kube-proxy read
     ["b"],
   );
   assert.deepEqual(
-    [...plans, planOf("e p ready1")].map((plan) => moves.annotationOf(plan)),
-    ["leaving-1", undefined, undefined],
+    [...plans, planOf("e p ready1")].map((plan) => moves.countLeaving(plan)),
+    [1, 0, 0],
   );
+});
+
+test("MovedSlices announces the higher of the remembered count and the present one", () => {
+  const moved = new MovedSlices(new Pauses(new VirtualClock(), { add: () => {} }));
+  const plans = [planOf("b p ready1 ready2")];
+  const moves = new EndpointMoves(plans, [sliceOf("a p ready1 ready2")]);
+  const announced = ["leaving-1", "leaving-3"].map((remembered) => {
+    moved.setUnannounced(CART, new Map([["b", remembered]]));
+    return moved.plan(CART, plans, [], moves).get("b");
+  });
+  assert.deepEqual(announced, ["leaving-2", "leaving-3"]);
 });
 
 test("MovedSlices removes the annotation a second after the last move, and remembers an announcement that failed", async () => {

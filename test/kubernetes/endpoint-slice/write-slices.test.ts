@@ -188,7 +188,7 @@ test("repeatMoved writes a slice again once the former slices have lost its endp
   assert.deepEqual(await writesOf([former], [planOf("a p"), ...plans]), [leaving, "a p", left]);
   assert.deepEqual(await writesOf([former], plans, { faults: { a: "refused" } }), [leaving]);
   assert.deepEqual(
-    await writesOf([sliceOf("b p ready1", {}, { annotations: { [MOVED_ANNOTATION]: "leaving-1" } })], plans),
+    await writesOf([sliceOf("b p ready1", {}, { annotations: { [MOVED_ANNOTATION]: "leaving" } })], plans),
     [left],
   );
   const leftBehind = [BUILT_IN];

@@ -5,7 +5,7 @@ import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
 import { parseServiceName } from "../../../../src/model/names.ts";
 import { MOVED_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
 import { importProblems } from "../../../../src/problems/service-problems.ts";
-import { fields } from "../../../../src/text/json.ts";
+import { fields, stringMap } from "../../../../src/text/json.ts";
 import { makeEndpoint, makeState, WEST } from "../../../resolve/builders.ts";
 import { CART, EAST } from "../scene.ts";
 import { PROMPT, type WriteFate } from "./slow-api.ts";
@@ -91,14 +91,14 @@ for (const [trouble, fate] of Object.entries({
   });
 
 for (const result of ["succeeds", "fails"] as const)
-  test(`Cilium keeps local pods that change slices while the removal of the selector hangs (the move's last write ${result})`, async () => {
+  test(`Cilium keeps local pods that change slices while the removal of the selector hangs (step 2 of the move ${result})`, async () => {
     await using scene = await begin(HANGING, "cilium");
-    let lastWrites = 0;
+    const steps: (string | undefined)[] = [];
     scene.api.watchLagsMs.set("endpointslices", 200);
-    scene.api.fateOf = ({ body }) => {
-      if (!JSON.stringify(body ?? {}).includes(`"${MOVED_ANNOTATION}":"left"`)) return PROMPT;
-      lastWrites += 1;
-      return { ...PROMPT, result };
+    scene.api.fateOf = ({ path, body }) => {
+      const step = stringMap(fields(fields(body).metadata).annotations)[MOVED_ANNOTATION];
+      if (path.includes("/endpointslices")) steps.push(step);
+      return step === "left" ? { ...PROMPT, result } : PROMPT;
     };
     scene.setDownNodes(EAST, new Set(["node-0"]));
     await scene.passTime(3_000);
@@ -107,10 +107,11 @@ for (const result of ["succeeds", "fails"] as const)
       await scene.passTime(3_000);
       assert.deepEqual(scene.cluster.missingInCilium(CART), []);
     }
-    const afterMoves = lastWrites;
-    assert.ok(afterMoves > 0);
+    assert.ok(steps.includes("left"));
     await scene.passTime(60_000);
-    assert.equal(lastWrites, afterMoves, "the writes end");
+    const afterMoves = steps.length;
+    await scene.passTime(60_000);
+    assert.equal(steps.length, afterMoves, "the writes end");
   });
 
 for (const fate of [SLOW, LATE]) {
