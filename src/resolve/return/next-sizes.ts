@@ -106,7 +106,7 @@ function afterFailures({ size, before, failed, isFailureCertain }: Observation):
 function afterInterruption(observation: Observation, tier: Tier): Counts {
   const { size } = observation;
   return size.former && isInterrupted(observation, tier)
-    ? { pods: formerSize(size), counted: formerSize(size) }
+    ? { pods: formerSize(size), counted: Math.max(size.counted, formerSize(size)) }
     : {};
 }
 

@@ -85,6 +85,12 @@ for (const [situation, cluster, setting, expected] of [
     "short, size 6, 6 count",
   ],
   ["a shrunk cluster is held", seen(SHRUNK, "1/1", { use: "held" }), OUT, "out, size 6, 6 count"],
+  [
+    "a shrunk cluster is held while more pods start than it had",
+    seen({ ...SHRUNK, counted: 8 }, "1/8", { use: "held" }),
+    OUT,
+    "out, size 6, 8 count",
+  ],
   ["a shrunk cluster is drained", seen(SHRUNK, "1/1", { use: "takenOut" }), OUT, "out, size 6, 6 count"],
   ["a shrunk cluster fails", seen(SHRUNK, "1/1 0/1", { failed: 1 }), OUT, "relapsed, size 1, 1 count"],
   [

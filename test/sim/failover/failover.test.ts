@@ -70,6 +70,9 @@ test("traffic stays away from a refusing port across a restart, while a node has
 test("a successful probe keeps no traffic in a cluster whose path breaks after its daemon has ended", () =>
   playFailover(510504, "probes"));
 
+test("failover keeps its rules if a return is interrupted while more pods start than the cluster had", () =>
+  playFailover(30493, "writes"));
+
 test("failover keeps its rules if a drain ends just after a restart", () => playFailover(420063, "writes"));
 
 test("the judge expects no SRV record for a port that the last working cluster does not export", () =>
