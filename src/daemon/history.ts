@@ -38,17 +38,24 @@ export class History {
     this.#steadyClock = new SteadyClock(clock);
   }
 
-  /** The inputs of a service that depend on the past. This changes nothing. */
+  /**
+   * The inputs of a service that depend on the past. This changes nothing.
+   * @param unobserved exports to treat as if {@link observe} had been called with them
+   */
   inputOf(
     service: ServiceName,
     self: ClusterId,
     isPaused: boolean,
+    unobserved?: readonly ServiceExportState[],
   ): Pick<FailoverInput, "flapsOf" | "isHeld" | "sizes" | "outsideSizes" | "haveOwnPodsFailed"> {
     const [last, nowMs, time] = [this.table.get(service), this.#clock.wall(), this.#steadyClock.read()];
+    const podFailures = unobserved
+      ? this.#podFailures.preview(service, last, unobserved, nowMs)
+      : this.#podFailures;
     return {
       flapsOf: (cluster, sinceMs, isOutside) => {
         const isSilent = this.#clusters.factsOf(cluster).verdict === "unreachable";
-        const ofPods = this.#podFailures.flapsOf(service, cluster, nowMs, sinceMs, { isPaused, isSilent });
+        const ofPods = podFailures.flapsOf(service, cluster, nowMs, sinceMs, { isPaused, isSilent });
         const outages = isPaused ? undefined : this.#clusters.flapsOf(cluster, nowMs, sinceMs, isOutside);
         const silences = this.#clusters.silencesOf(cluster, nowMs, sinceMs);
         // During a pause no check keeps traffic in a silent cluster, so each silence is an outage.
@@ -67,7 +74,7 @@ export class History {
       isHeld: (cluster, isOutside) => this.#held.has(service, cluster, isOutside),
       sizes: this.sizes.inputOf(service, "import", last, time),
       outsideSizes: this.sizes.inputOf(service, "outside", last, time),
-      haveOwnPodsFailed: this.#podFailures.isFailing(service, self, isPaused),
+      haveOwnPodsFailed: podFailures.isFailing(service, self, isPaused),
     };
   }
 

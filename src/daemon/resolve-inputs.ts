@@ -77,6 +77,8 @@ export class ResolveInputs {
   inputOf({ service, isPaused, admitted }: Exports): ResolveInput {
     const { clock, expireAfterMs, kubernetes, terms, health, defaultRules } = this.#sources;
     const nowMs = clock.wall();
+    // A pause hides the nodes that are down. In a forecast of its end, their pods must not count as recovered.
+    const unobserved = !isPaused && this.#self.pause !== undefined ? admitted : undefined;
     return {
       service,
       states: admitted,
@@ -95,7 +97,7 @@ export class ResolveInputs {
         policies: kubernetes.failoverIn(namespaceOf(service)),
         labels: kubernetes.labelsOf(service),
         ...(defaultRules !== undefined && { fallback: defaultRules }),
-        ...this.#history.inputOf(service, this.#sources.self, isPaused),
+        ...this.#history.inputOf(service, this.#sources.self, isPaused, unobserved),
         ...(!isPaused && { healthIn: (cluster) => health().healthOf(service, cluster) }),
         totalOutage: this.#clusters.totalOutages.current,
       },

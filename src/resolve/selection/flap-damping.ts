@@ -95,6 +95,12 @@ export class FlapDamping {
     return true;
   }
 
+  copy(): FlapDamping {
+    const copy = new FlapDamping();
+    for (const [key, entry] of this.#entries) copy.#entries.set(key, { ...entry });
+    return copy;
+  }
+
   forget(key: string): void {
     this.#entries.delete(key);
   }

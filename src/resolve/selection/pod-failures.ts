@@ -80,6 +80,20 @@ export class PodFailures {
     else this.#byService.delete(service);
   }
 
+  /** Returns the failures of one service as they would be after an {@link update} in which no probe changes. */
+  preview(
+    service: ServiceName,
+    before: ImportedService | undefined,
+    states: readonly ServiceExportState[],
+    nowMs: number,
+  ): PodFailures {
+    const flaps = this.#byService.get(service) ?? new FlapDamping();
+    const next = new PodFailures();
+    next.#byService.set(service, flaps.copy());
+    next.update(service, before, states, nowMs, (cluster) => flaps.isFailing(probesKey(cluster)));
+    return next;
+  }
+
   /**
    * Forgets the failures that a change of the policy or of a cluster has ended. Traffic has then returned already, and the next
    * {@link update} would move it away again for a hold.

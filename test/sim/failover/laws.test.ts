@@ -19,6 +19,9 @@ test("a forecast keeps the failures that the health check has found in a lost cl
 test("a restart does not turn a broken path into an outage for outside clients", () =>
   playFailover(9_000_346, "laws"));
 
+test("the forecast for the end of a pause has no hold for pods whose nodes are still down", () =>
+  playFailover(30_143, "laws"));
+
 test("each law applies to some of the histories", async () => {
   const laws = new Set<string>();
   for (const seed of LAW_SEEDS) for (const law of (await checkLaws(seed)).keys()) laws.add(law);
