@@ -22,6 +22,9 @@ test("a restart does not turn a broken path into an outage for outside clients",
 test("the forecast for the end of a pause has no hold for pods whose nodes are still down", () =>
   playFailover(30_143, "laws"));
 
+test("the laws hold if the check has ended a hold during an isolation, before a pause", () =>
+  playFailover(30_148, "laws"));
+
 test("each law applies to some of the histories", async () => {
   const laws = new Set<string>();
   for (const seed of LAW_SEEDS) for (const law of (await checkLaws(seed)).keys()) laws.add(law);

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ImportedCluster, ImportedService } from "../../../../src/model/imported-service.ts";
 import { isAfterOutage } from "../../../../src/model/recovery.ts";
+import { hasFailed, isFrozen } from "../../../../src/resolve/selection/cluster-eligibility.ts";
 import { routesOf } from "../../../../src/resolve/traffic/routes.ts";
 import { CART } from "../../../resolve/builders.ts";
 import { isIsolated, type Setup, type State } from "./history.ts";
@@ -142,4 +143,16 @@ export function keepsFirstPods({ rules }: Setup, { state }: Step, paused: Views,
     ([name, each]) => sizeOf(each) > sizeOf(others.get(name) ?? each),
   );
   return rules?.returnMs === 0 && hasStartingPod && isLarger;
+}
+
+/**
+ * Whether `Freeze` keeps a cluster that, without the check, has failed again in its hold.
+ * @param unchecked the run without the check, up to the same step
+ */
+export function isFrozenAfterHold(paused: Views, unchecked: readonly Moments[]): boolean {
+  const frozen = [...clustersByName(paused)].filter(([, { eligibility }]) => isFrozen(eligibility));
+  return frozen.some(([name]) => {
+    const states = unchecked.map(({ last }) => clustersByName(last).get(name)?.eligibility);
+    return states.findLast((each) => each === undefined || !hasFailed(each))?.kind === "recovering";
+  });
 }

@@ -17,6 +17,7 @@ import {
   hasLostStandby,
   hasOnlyFailedPods,
   isBeyondStored,
+  isFrozenAfterHold,
   isInUse,
   isKeptByLimit,
   keepsFirstPods,
@@ -264,9 +265,13 @@ async function checkPauses(history: History, base: readonly Moments[], judge: Ju
     })),
   });
   let hasAgreed = false;
-  for (const [at, { step, last }] of (await play(history, { change: withoutChecks })).entries()) {
+  const unchecked = await play(history, { change: withoutChecks });
+  for (const [at, { step, last }] of unchecked.entries()) {
     const paused = base[at]!.last;
-    const areAlike = haveReturnsEnded(paused, last) && !keepsFirstPods(history.setup, step, paused, last);
+    const areAlike =
+      haveReturnsEnded(paused, last) &&
+      !keepsFirstPods(history.setup, step, paused, last) &&
+      !isFrozenAfterHold(paused, unchecked.slice(0, at + 1));
     hasAgreed = step.state.isPaused && (hasAgreed || areAlike);
     if (hasAgreed)
       judge.check("a pause is the same as no check", at, () =>
