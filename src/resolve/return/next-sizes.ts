@@ -128,7 +128,9 @@ function afterDeletions(
 /** Starting pods count if they bring the cluster close to its size. Fewer belong to a new, smaller size. */
 function withReplacements({ size, now, failed }: Observation, _tier: Tier, rules: FailoverRules): Counts {
   const pods = isEnough(now.present, size.pods, rules) ? now.present : now.working + failed;
-  return { counted: Math.max(size.counted, Math.min(size.pods, pods)) };
+  // The pods of a cluster that expires while they work are both failed and missing. Missing pods count only if they can fade.
+  const atMost = rules.returnMs === 0 ? Math.min(size.pods, now.present) : size.pods;
+  return { counted: Math.max(size.counted, Math.min(atMost, pods)) };
 }
 
 /**

@@ -84,6 +84,12 @@ for (const [situation, cluster, setting, expected] of [
     { returnMs: 0 },
     "short, size 6, 6 count",
   ],
+  [
+    "a cluster expires while its pods work, and nothing fades",
+    seen({}, "6/6 0/0", { failed: 6 }),
+    { returnMs: 0 },
+    "steady, size 6, 0 count",
+  ],
   ["a shrunk cluster is held", seen(SHRUNK, "1/1", { use: "held" }), OUT, "out, size 6, 6 count"],
   [
     "a shrunk cluster is held while more pods start than it had",

@@ -25,6 +25,9 @@ test("the forecast for the end of a pause has no hold for pods whose nodes are s
 test("the laws hold if the check has ended a hold during an isolation, before a pause", () =>
   playFailover(30_148, "laws"));
 
+test("no missing pod counts with returnSeconds 0 if a pause lets a silent cluster expire", () =>
+  playFailover(30_177, "laws"));
+
 test("each law applies to some of the histories", async () => {
   const laws = new Set<string>();
   for (const seed of LAW_SEEDS) for (const law of (await checkLaws(seed)).keys()) laws.add(law);
