@@ -169,7 +169,7 @@ function isCurrent(key: string, { informers, writer }: SliceContext): boolean {
 
 /**
  * Step 2 of {@link EndpointMoves}: sets {@link MOVED_ANNOTATION} to `left` on each slice to which endpoints have moved. This
- * happens once the count of step 1 no longer holds.
+ * happens once the count differs from that of step 1.
  * @param written the result of {@link writeSlices}
  */
 export async function repeatMoved(
