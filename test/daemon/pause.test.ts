@@ -92,3 +92,20 @@ for (const [flap, minReady, expected] of [
     service.resolver.memberPoliciesChanged();
     assert.equal(await service.wait(0), expected);
   });
+
+test("the forecast for the end of a pause moves no traffic between clusters whose nodes are all down", async () => {
+  const shop = new Shop();
+  using resolver = shop.resolver;
+  await shop.members("connected", 0);
+  await shop.exportCart(EAST, WEST);
+  FAULTS["a node that is down"]!(shop);
+  await shop.setPause(undefined);
+  await shop.setPause({ reason: "" });
+  const east = makeState(EAST, {}, [makeEndpoint("10.1.0.1", { isNodeDown: true })]);
+  shop.states.set(CART, shop.states.get(CART)!.with(0, east));
+  const recorded = resolver.history.list().failures;
+  assert.deepEqual([shop.clustersInUse, resolver.forecaster.checkEffectsOf(CART)], [[WEST], []]);
+  assert.deepEqual(resolver.history.list().failures, recorded);
+  await shop.setPause(undefined);
+  assert.deepEqual(shop.clustersInUse, [WEST]);
+});

@@ -22,7 +22,7 @@ test("a restart does not turn a broken path into an outage for outside clients",
 test("the forecast for the end of a pause has no hold for pods whose nodes are still down", () =>
   playFailover(30_143, "laws"));
 
-test("the laws hold if the check has ended a hold during an isolation, before a pause", () =>
+test("the law about pauses excepts a hold that ended during an isolation", () =>
   playFailover(30_148, "laws"));
 
 test("no missing pod counts with returnSeconds 0 if a pause lets a silent cluster expire", () =>

@@ -146,13 +146,19 @@ export function keepsFirstPods({ rules }: Setup, { state }: Step, paused: Views,
 }
 
 /**
- * Whether `Freeze` keeps a cluster that, without the check, has failed again in its hold.
- * @param unchecked the run without the check, up to the same step
+ * Whether `Freeze` keeps a cluster that has left its hold because its pods responded. Without the check, it has failed again instead.
+ * @param base the run with the check, up to the same step as `unchecked`
  */
-export function isFrozenAfterHold(paused: Views, unchecked: readonly Moments[]): boolean {
-  const frozen = [...clustersByName(paused)].filter(([, { eligibility }]) => isFrozen(eligibility));
-  return frozen.some(([name]) => {
-    const states = unchecked.map(({ last }) => clustersByName(last).get(name)?.eligibility);
-    return states.findLast((each) => each === undefined || !hasFailed(each))?.kind === "recovering";
+export function isFrozenAfterHold(base: readonly Moments[], unchecked: readonly Moments[]): boolean {
+  return [...clustersByName(base.at(-1)!.last)].some(([name, { eligibility }]) => {
+    if (!isFrozen(eligibility)) return false;
+    const statesIn = (run: readonly Moments[]) =>
+      run.map(({ last }) => clustersByName(last).get(name)?.eligibility);
+    const without = statesIn(unchecked);
+    const lastUse = without.findLastIndex(
+      (each) => !each || !(hasFailed(each) || each.kind === "recovering"),
+    );
+    const firstHold = without.findIndex((each, at) => at > lastUse && each?.kind === "recovering");
+    return firstHold >= 0 && statesIn(base.slice(firstHold)).some((each) => each?.kind === "responsive");
   });
 }

@@ -271,7 +271,7 @@ async function checkPauses(history: History, base: readonly Moments[], judge: Ju
     const areAlike =
       haveReturnsEnded(paused, last) &&
       !keepsFirstPods(history.setup, step, paused, last) &&
-      !isFrozenAfterHold(paused, unchecked.slice(0, at + 1));
+      !isFrozenAfterHold(base.slice(0, at + 1), unchecked.slice(0, at + 1));
     hasAgreed = step.state.isPaused && (hasAgreed || areAlike);
     if (hasAgreed)
       judge.check("a pause is the same as no check", at, () =>
