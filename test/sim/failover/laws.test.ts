@@ -28,6 +28,9 @@ test("the law about pauses excepts a hold that ended during an isolation", () =>
 test("no missing pod counts with returnSeconds 0 if a pause lets a silent cluster expire", () =>
   playFailover(30_177, "laws"));
 
+test("the law about losses excepts a frozen standby with too few pods for a return", () =>
+  playFailover(30_458, "laws"));
+
 test("each law applies to some of the histories", async () => {
   const laws = new Set<string>();
   for (const seed of LAW_SEEDS) for (const law of (await checkLaws(seed)).keys()) laws.add(law);

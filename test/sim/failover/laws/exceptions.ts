@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { ImportedCluster, ImportedService } from "../../../../src/model/imported-service.ts";
 import { isAfterOutage } from "../../../../src/model/recovery.ts";
 import { hasFailed, isFrozen } from "../../../../src/resolve/selection/cluster-eligibility.ts";
-import { routesOf } from "../../../../src/resolve/traffic/routes.ts";
+import { partsOf, routesOf } from "../../../../src/resolve/traffic/routes.ts";
 import { CART } from "../../../resolve/builders.ts";
 import { isIsolated, type Setup, type State } from "./history.ts";
 import type { Moments, Views } from "./run.ts";
@@ -31,6 +31,16 @@ export function hasLostStandby(cluster: string | undefined, { clusters }: Import
   if (own?.size === undefined || lost === undefined) return false;
   const isReturning = isAfterOutage(own.size.phase) || own.size.fade !== undefined;
   return isReturning && lost.policyTier?.index !== own.policyTier?.index && !hasReadyPod(lost);
+}
+
+/** Whether {@link hasLostStandby} applies to a frozen cluster with too few pods for the gap, so that `Spill` can give it more. */
+export function hasLostSmallStandby(cluster: string, view: ImportedService): boolean {
+  if (!hasLostStandby(cluster, view)) return false;
+  return routesOf(view).some((route) => {
+    const lost = partsOf(route).find((each) => each.cluster === cluster && each.isFrozen);
+    const { returning } = route.tiers.find(({ loadRatio }) => loadRatio > 0) ?? {};
+    return lost !== undefined && returning !== undefined && lost.ready < returning.present - returning.ready;
+  });
 }
 
 /** @param failures the states that count. Default: only working pods */

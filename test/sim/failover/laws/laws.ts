@@ -14,6 +14,7 @@ import { pick, seededRandom } from "../../world/random.ts";
 import { EXPIRE_MS } from "../scene.ts";
 import {
   hasExpiredEarly,
+  hasLostSmallStandby,
   hasLostStandby,
   hasOnlyFailedPods,
   isBeyondStored,
@@ -69,7 +70,11 @@ export async function checkLaws(seed: number): Promise<ReadonlyMap<string, numbe
     const { loses, prediction } = moments.step;
     if (loses !== undefined)
       judge.check("a loss attracts nothing", at, () =>
-        checkNoGain(loses, moments, (view) => hasOnlyFailedPods(view) || isKeptByLimit(loses, view)),
+        checkNoGain(
+          loses,
+          moments,
+          (view) => hasOnlyFailedPods(view) || isKeptByLimit(loses, view) || hasLostSmallStandby(loses, view),
+        ),
       );
     if (isFrozenSilence(moments.step, setup))
       judge.check("Freeze freezes", at, () =>
