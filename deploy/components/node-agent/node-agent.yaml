@@ -111,7 +111,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: node-agent
-          image: REGISTRY/causeway:0.8.0
+          image: REGISTRY/causeway:0.9.0
           args: ["node-agent"]
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
