@@ -29,6 +29,9 @@ export const ADMISSION_POLICY_FILE = "components/admission-policy/admission-poli
 
 export const NODE_AGENT_FILE = "components/node-agent/node-agent.yaml";
 
+/** Only the user applies this file: policies add up, so it could widen those that the user has written. */
+export const NETWORK_POLICIES_FILE = "components/network-policies/network-policies.yaml";
+
 /**
  * @param image replaces the image of all containers
  * @param namespace replaces the daemon's default namespace

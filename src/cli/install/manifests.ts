@@ -3,8 +3,10 @@ import { join } from "node:path";
 import { messageOf } from "../../model/errors.ts";
 import {
   ADMISSION_POLICY_FILE,
+  CRD_FILES,
   DEPLOY_FOLDER,
   INSTALL_FILES,
+  NETWORK_POLICIES_FILE,
   NODE_AGENT_FILE,
   readDeployFile,
   readManifests,
@@ -20,12 +22,13 @@ import { print } from "../output.ts";
 const HELP = `Prints the manifests of an installation as one YAML stream, or writes all files and the manual to a new folder. The manifests are
 the same for every cluster: the id comes from the ClusterProperty cluster.clusterset.k8s.io.
 
-Usage: causeway manifests [--image IMAGE] [--only crds|daemon] [--admission-policy] [DIR]
+Usage: causeway manifests [--image IMAGE] [--only PART] [--admission-policy] [DIR]
 
   --image IMAGE       the image of the pods
-  --only PART         print only the CRDs, or only the rest
+  --only PART         print only crds, or only daemon, which is the rest. network-policies prints the optional policies
+                      with which Causeway's pods work under a default deny
   --admission-policy  also print the policy that limits the daemon's token; it needs Kubernetes 1.30`;
-const PARTS = ["crds", "daemon"] as const;
+const PARTS = ["crds", "daemon", "network-policies"] as const;
 const OPTIONS = {
   image: { type: "string" },
   only: { type: "string", completion: PARTS },
@@ -55,9 +58,7 @@ async function run(
     throw usageError(
       "--admission-policy cannot be combined with a folder: it has the policy in components/admission-policy",
     );
-  const files = [...INSTALL_FILES, ...(values["admission-policy"] ? [ADMISSION_POLICY_FILE] : [])].filter(
-    (file) => only === undefined || file.startsWith("crds/") === (only === "crds"),
-  );
+  const files = filesOf(only, values["admission-policy"] ? [ADMISSION_POLICY_FILE] : []);
   const texts = new Map(files.map((file) => [file, readDeployFile(file, values.image, namespace)]));
   if (folder !== "")
     writeFolder(folder, texts.set(NODE_AGENT_FILE, readDeployFile(NODE_AGENT_FILE, values.image)));
@@ -65,6 +66,12 @@ async function run(
     await output.objects(files.flatMap((file) => readManifests(file, values.image, namespace)));
   else print([...texts.values()].join("---\n").trimEnd());
   return "ok";
+}
+
+function filesOf(only: (typeof PARTS)[number] | undefined, optional: readonly string[]): readonly string[] {
+  if (only === "crds") return CRD_FILES;
+  if (only === "network-policies") return [NETWORK_POLICIES_FILE, ...optional];
+  return [...INSTALL_FILES.filter((file) => only === undefined || !CRD_FILES.includes(file)), ...optional];
 }
 
 function writeFolder(folder: string, texts: ReadonlyMap<string, string>): void {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
+import type { KubeObject } from "../../../src/setup/object-types.ts";
 import { expectCommand } from "../common/expect-command.ts";
 
 test("manifests prints the admission policy only on request, also as JSON", async () => {
@@ -12,6 +13,16 @@ test("manifests prints the admission policy only on request, also as JSON", asyn
   const { items } = JSON.parse(await expectCommand("manifests --only=daemon --admission-policy -o json", 0));
   assert.partialDeepStrictEqual(items, [{ kind: "Deployment" }, { kind: "ValidatingAdmissionPolicy" }]);
   await expectCommand("manifests --only=all", 2, /--only must be one of crds, daemon/);
+});
+
+test("manifests prints the NetworkPolicies only on request, for the daemon's namespace", async () => {
+  for (const flags of ["", " --only=daemon"])
+    assert.doesNotMatch(await expectCommand(`manifests${flags}`, 0), /kind: NetworkPolicy/);
+  const { items } = JSON.parse(await expectCommand("manifests --only=network-policies -n mcs -o json", 0));
+  assert.deepEqual(
+    (items as KubeObject[]).map(({ kind, metadata }) => `${kind} ${metadata.namespace}/${metadata.name}`),
+    ["NetworkPolicy mcs/causeway", "NetworkPolicy mcs/causeway-egress"],
+  );
 });
 
 test("manifests writes all files to a new or empty folder, and refuses options that it would ignore", async () => {

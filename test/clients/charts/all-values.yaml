@@ -42,6 +42,7 @@ tolerations: [{key: my-taint, operator: Exists}]
 podDisruptionBudget: {minAvailable: 50%}
 networkPolicy:
   enabled: true
+  allPods: true
   gossipFrom: [{podSelector: {matchLabels: {a: my-gateway}}}]
   checksFrom: [{podSelector: {matchLabels: {a: my-checker}}}]
   dnsFrom: [{podSelector: {matchLabels: {a: my-resolver}}}]

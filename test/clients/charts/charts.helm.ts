@@ -65,15 +65,17 @@ test("the overlay of the manual, with all components, has the same optional obje
     certificate: { mode: "certManager" },
     config: { clusterProperties: "keep" },
     nodeAgent: { enabled: true },
+    networkPolicy: { allPods: true },
     image: { repository: "registry.example/causeway" },
     podMonitor: { enabled: true },
     prometheusRule: { enabled: true },
     dashboards: { enabled: true },
   };
   const rendered = await render(helm, values, NO_HOOKS);
-  // The overlay and the chart pass the cluster id and the setting to the daemon in different ways.
+  // The overlay and the chart pass the cluster id and the setting to the daemon in different ways. network-policies.helm.ts compares
+  // the daemon's NetworkPolicy.
   const isShared = (object: Manifest): boolean =>
-    !/^(CustomResourceDefinition|Namespace|ClusterProperty)\/|^(Deployment|ConfigMap)\/causeway(-cluster-id)?$/.test(
+    !/^(CustomResourceDefinition|Namespace|ClusterProperty)\/|^(Deployment|ConfigMap|NetworkPolicy)\/causeway(-cluster-id)?$/.test(
       idOf(object),
     );
   assert.deepEqual(comparable(rendered.filter(isShared)), comparable(built.filter(isShared)));

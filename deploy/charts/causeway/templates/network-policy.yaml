@@ -1,5 +1,5 @@
 {{- include "causeway.applyDefaults" . -}}
-{{- if .Values.networkPolicy.enabled }}
+{{- if or .Values.networkPolicy.enabled .Values.networkPolicy.allPods }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -62,4 +62,9 @@ spec:
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+{{- end }}
+{{- /* Policies add up, so egress needs its own value: with `enabled`, an upgrade would widen a user's egress policy. */}}
+{{- if .Values.networkPolicy.allPods }}
+---
+{{ include "causeway.manifest" (list . "network-policies.yaml") | fromJsonArray | last | toYaml }}
 {{- end }}

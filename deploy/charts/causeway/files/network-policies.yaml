@@ -1,0 +1,1 @@
+../../../components/network-policies/network-policies.yaml
