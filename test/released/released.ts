@@ -13,6 +13,7 @@ export const RELEASES = [
   "a03ecbfd",
   "5a8007ad",
   "76f3d8ab",
+  "0fbacace",
 ] as const;
 export type Release = (typeof RELEASES)[number];
 
