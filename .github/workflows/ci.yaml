@@ -24,10 +24,27 @@ jobs:
       - run: npm run check
       - run: npm test
 
-  test:
-    needs: quick
+  # .ci/run has the only list of its stages, and divides them into jobs.
+  plan:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 5
+    outputs:
+      jobs: ${{ steps.list.outputs.jobs }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "jobs=$(.ci/run --jobs)" >> "$GITHUB_OUTPUT"
+
+  test:
+    needs: [quick, plan]
+    strategy:
+      fail-fast: false
+      matrix:
+        stages: ${{ fromJSON(needs.plan.outputs.jobs) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
     # .ci/run needs Debian and root. Its clusters create network namespaces and mounts, and real nodes need a /tmp that is no overlay.
     container:
       image: node:24-bookworm
@@ -44,8 +61,8 @@ jobs:
             ~/.cache/causeway/programs
             ~/.cache/go-build
             ~/go/pkg/mod
-          key: programs-${{ hashFiles('test/cluster/programs/**', 'test/cluster/node/**', 'test/cluster/conformance.ts', 'test/clients/charts/helm.ts', 'test/clients/dns/coredns-versions.ts') }}
-          restore-keys: programs-
+          key: programs-${{ strategy.job-index }}-${{ hashFiles('test/cluster/programs/**', 'test/cluster/node/**', 'test/cluster/conformance.ts', 'test/clients/charts/helm.ts', 'test/clients/dns/coredns-versions.ts') }}
+          restore-keys: programs-${{ strategy.job-index }}-
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version: "1.26"
@@ -55,4 +72,4 @@ jobs:
           init-shell: none
       - name: Let Git read the checkout, which another user owns
         run: git config --system --add safe.directory '*'
-      - run: test/cluster/harness/real-nodes/delegate.sh .ci/run
+      - run: test/cluster/harness/real-nodes/delegate.sh .ci/run ${{ matrix.stages }}

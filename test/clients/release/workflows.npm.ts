@@ -9,7 +9,7 @@ import { RELEASES } from "../../released/released.ts";
 import { TOOL_VERSIONS } from "./tool-versions.ts";
 
 interface Job {
-  readonly needs?: string;
+  readonly needs?: string | readonly string[];
   readonly uses?: string;
   readonly container?: string;
   readonly steps?: readonly { readonly name?: string; readonly uses?: string; readonly run?: string }[];
@@ -39,8 +39,11 @@ test("actionlint accepts all workflows", async () => {
 
 test("a tag is published only after .ci/run has passed", () => {
   const jobs = jobsOf("release");
-  assert.equal(jobs[jobs.publish?.needs ?? ""]?.uses, "./.github/workflows/ci.yaml");
-  assert.match(jobsOf("ci").test?.steps?.at(-1)?.run ?? "", /^\S+delegate\.sh \.ci\/run$/);
+  assert.equal(jobs[String(jobs.publish?.needs)]?.uses, "./.github/workflows/ci.yaml");
+  assert.match(
+    jobsOf("ci").test?.steps?.at(-1)?.run ?? "",
+    /^\S+delegate\.sh \.ci\/run \$\{\{ matrix\.stages \}\}$/,
+  );
 });
 
 test("a pull request first gets the checks that CONTRIBUTING.md asks for, without a container", () => {
@@ -49,7 +52,7 @@ test("a pull request first gets the checks that CONTRIBUTING.md asks for, withou
   assert.ok(
     readFileSync(`${PROJECT}.github/CONTRIBUTING.md`, "utf8").includes(`\n${commands?.join(" && ")}\n`),
   );
-  assert.deepEqual([quick?.container, long?.needs], [undefined, "quick"]);
+  assert.deepEqual([quick?.container, long?.needs], [undefined, ["quick", "plan"]]);
 });
 
 /** Runs `.ci/run` in an empty folder, with functions in place of the programs. `npm` fails if its arguments are `failing`. */
@@ -67,6 +70,19 @@ test(".ci/run runs every stage that it lists, or only the named one", async () =
   assert.deepEqual((await runCi([])).match(/(?<=^== )\S+/gm)?.sort(), [...listed, "passed"].sort());
   assert.deepEqual((await runCi(["unit"])).match(/^npm .*/gm), ["npm test"]);
   await assert.rejects(runCi(["units"]), { code: 2, stderr: /Unknown stage "units"/ });
+});
+
+test("the jobs on GitHub run the same stages as .ci/run, and share only the preparation", async () => {
+  const stagesIn = (output: string) => output.match(/(?<=^== )(?!passed)\S+/gm) ?? [];
+  const jobs = JSON.parse(await runCi(["--jobs"])) as readonly string[];
+  const preparation = ["install", "packages", "programs"];
+  const all = [...preparation];
+  for (const job of jobs) {
+    const stages = stagesIn(await runCi(job.split(" ")));
+    assert.deepEqual(stages.slice(0, preparation.length), preparation);
+    all.push(...stages.slice(preparation.length));
+  }
+  assert.deepEqual(all.toSorted(), stagesIn(await runCi([])).toSorted());
 });
 
 test(".ci/run names the stage that has failed, also one in the background", async () => {
