@@ -74,7 +74,7 @@ export class Translations {
     this.#targets = new AddressRanges(accepted.map(({ text }) => text.to));
   }
 
-  /** Whether an entry can be accepted or refused because these ranges become reserved, or stop being reserved. */
+  /** Whether the target of a translation overlaps these ranges. */
   dependsOn(texts: readonly string[]): boolean {
     const ranges = texts.flatMap((text) => parseRange(text) ?? []);
     return this.#valid.some(({ to }) => ranges.some((range) => overlaps(range, to)));

@@ -2,15 +2,16 @@
 import type { Promotion } from "../../model/term.ts";
 import type { TermView } from "./term-view.ts";
 
-/** A stored promotion gets the creation time of the primary's export, so that it wins against a copy in a new cluster. */
+/** Dates a stored promotion by the creation of the primary's export, so that it wins against a copied annotation in a new cluster. */
 export function dateStored(promotion: Promotion, { records, input }: TermView): Promotion {
   const exportedAtMs = records.get(promotion.cluster)?.exportedAtMs ?? input.nowMs;
   return { sinceMs: Math.min(exportedAtMs, input.nowMs), ...promotion };
 }
 
 /**
- * A report without a time loses against an equal term. That is wrong if this cluster has promoted itself before it saw the oldest
- * export, because its own term may be the copy. The report then gets the same time, so the smaller cluster id wins, as in 0.3.0.
+ * Gives a reported promotion the time of this cluster's own one, if both have the same term and this cluster promoted itself before it
+ * saw the oldest export. The smaller cluster id then wins, as in 0.3.0. Without a time, the report would always lose, although the
+ * local annotation may be only a copy.
  */
 export function dateReported(promotion: Promotion, view: TermView): Promotion {
   const { followed: own, consent } = view.input.known ?? {};

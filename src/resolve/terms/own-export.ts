@@ -8,8 +8,9 @@ import type { TermInput } from "./term-view.ts";
 const DELETED_UID = "deleted";
 
 /**
- * Adds the uid of the namespace to a promotion of this installation.
- * @param isReported whether this cluster had lost the promotion. Only the namespace's age can then show that it is still the same.
+ * Adds the uid of the service's namespace to a promotion that makes this cluster the primary.
+ * @param isReported whether this cluster has lost the promotion, and learned it again from a member. A namespace that is newer than the
+ * promotion then counts as deleted.
  */
 export function withNamespace(
   promotion: Promotion,
@@ -25,9 +26,9 @@ export function withNamespace(
 }
 
 /**
- * Marks an export that clients must not use. A primary in a new namespace may have lost its data. It also withholds its endpoints,
- * because older importers do not read the mark.
- * @param wasStandby whether the export's status says so
+ * Marks an export that clients must not use: a standby whose cluster has lost its terms, or a primary whose namespace was created again
+ * and may have lost its data. The endpoints of such a primary are also removed, because older importers do not read the mark.
+ * @param wasStandby whether the status of the ServiceExport shows it as a standby
  */
 export function markUnusable(
   state: ServiceExportState,

@@ -1,4 +1,4 @@
-/** The effects of the promotion that this cluster follows: on each export, on its annotation, and on the agreement with other members. */
+/** Derives from the current promotion which exports clients may use, the state of each annotation, and which members disagree. */
 import type { Eligibility } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { ServiceExportState } from "../../model/record.ts";
@@ -27,8 +27,8 @@ export function findLoss(followed: Promotion | undefined, view: TermView): Prima
 }
 
 /**
- * Returns why clients must not use an export. An export that publishes itself as superseded is believed even if this cluster cannot
- * follow that term: a cluster may always give up its own traffic.
+ * Returns why clients must not use an export. An export that names another cluster as the primary is excluded even if this cluster has
+ * refused that promotion, because a cluster may always give up its own traffic.
  */
 export function findExclusion(
   { cluster, record }: ServiceExportState,
@@ -57,7 +57,7 @@ export function judgeClaims({ followed, ignored }: KnownTerms, view: TermView): 
       const awaitsOldest = cluster === self ? ignored?.awaits === oldest : cluster !== oldest;
       return awaitsOldest && !view.hasConsent(followed) ? "noConsent" : "ignored";
     }
-    // Any export can have a cleared term, and none needs to keep it.
+    // A claim that equals the promotion is current on the primary. If the term is cleared, it is current on any export.
     if (isSameClaim(claim, followed) && (isPrimary(cluster) || claim.isCleared)) return "current";
     if (isPrimary(cluster)) return "lowered";
     if (claim.term === 0) return "consent";
@@ -70,7 +70,10 @@ export function judgeClaims({ followed, ignored }: KnownTerms, view: TermView): 
   });
 }
 
-/** A member without an export and without a report may not import the service, so nothing is known about its clients. */
+/**
+ * Lists the reachable members that follow another primary than this cluster. A member with neither an export nor a report is left out,
+ * because it may not import the service at all.
+ */
 export function findDissenters(followed: Promotion | undefined, view: TermView): readonly Dissenter[] {
   const { self, members } = view.input;
   const exporters = view.records.keys().filter((cluster) => view.showsTerms(cluster));
