@@ -58,7 +58,12 @@ function summarizeError(error: unknown): Pick<Outcome, "result" | "message"> {
   return { result: "failed", message: oneLine(error) };
 }
 
-function summarize(cases: readonly CaseResult[]): Pick<Outcome, "result" | "message"> {
+function summarize(cases: readonly CaseResult[]): Omit<Outcome, "seconds"> {
+  const sources = cases.flatMap((each) => each.sources ?? []);
+  return { ...resultOf(cases), ...(sources.length > 0 && { sources }) };
+}
+
+function resultOf(cases: readonly CaseResult[]): Pick<Outcome, "result" | "message"> {
   const { passed = [], failed = [] } = Object.groupBy(cases, ({ result }) => result);
   const failures = failed.map(({ test, to, message }) => `${test} to ${to}: ${message}`);
   if (failures.length > 0) return { result: "failed", message: listText(failures, MAX_NAMED) };

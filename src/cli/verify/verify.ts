@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { isDnsLabel } from "../../model/names.ts";
+import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
@@ -12,15 +13,16 @@ import { countText, MARKS } from "../common/text.ts";
 import { type CaseResult, caseName, NEW_POD_MS, runTest, TESTS, type TestName, testPairs } from "./cases.ts";
 import { testImports } from "./import-cases.ts";
 import { junitReport } from "./junit.ts";
-import { networkPolicyLines } from "./network-policies.ts";
+import { checkPolicies } from "./network-policies.ts";
 import { listNodes, testNodes } from "./node-cases.ts";
 import { Probe, type RunningProbe } from "./probe.ts";
 import { NAME_PREFIX, type ProbeSpec } from "./probe-objects.ts";
 import { findSites, type Site } from "./sites.ts";
+import { sourceLines } from "./source-addresses.ts";
 
 const HELP = `Proves that names and packets work between clusters. It exports a test pod from each cluster, resolves and reaches it
 from the others with small and large packets, tests a failover and an idle reserve, and removes the pods, also after an
-error or Ctrl-C.
+error or Ctrl-C. It prints the source addresses that arrive, which NetworkPolicies and firewalls must admit.
 
 With -n and one context, or if you may not export services, it tests the services that the namespace imports already: it
 resolves each name, and connects to the first TCP port of each cluster's addresses. The role edit in the namespace is enough.
@@ -34,6 +36,11 @@ Usage: causeway verify --contexts A,B [OPTION …]
   -n, --namespace NAME     use this existing namespace, with its grants and NetworkPolicies (default: a temporary one)
   --image IMAGE            an image of Causeway for the test pods (default: that of each daemon, or of this release)
   --zone NAME              DNS zone of the services (default: that of each daemon, or clusterset.local)`;
+
+const TEMPORARY_NAMESPACE =
+  "The NetworkPolicies of your namespaces were not tested. To test those of one, add -n NAMESPACE.";
+/** Imported services do not report the source address, so only a run between test pods can show it. */
+const ABOUT_MASQUERADING = `A NetworkPolicy in another cluster must admit the source address that arrives there. Behind masquerading, that is the address of the client's node. To show it: ${CLI_COMMAND} verify --contexts HERE,PEER`;
 
 const RESULT_MARKS = { passed: MARKS.ok, failed: MARKS.critical, skipped: "-" } as const;
 
@@ -85,10 +92,11 @@ export const command: Command = defineCommand({
       return new Probe(session, site, { ...options, cluster, ownService: `${run}-${at}` });
     });
 
-    const usesPolicies =
-      values.namespace !== undefined && objects !== "pod" && tests.some((test) => test !== "dns");
-    const policyLines = usesPolicies ? await networkPolicyLines(session, sites, options) : [];
-    output.progress(...policyLines);
+    const { warning, untested } =
+      values.namespace === undefined
+        ? { warning: [], untested: [TEMPORARY_NAMESPACE] }
+        : await checkPolicies(session, sites, { ...options, tests });
+    output.progress(...warning);
     output.progress(`Starting a test pod in namespace ${namespace} of each cluster …`);
     let cases: readonly CaseResult[];
     let leftovers: readonly string[];
@@ -104,8 +112,12 @@ export const command: Command = defineCommand({
     const { passed = [], failed = [], skipped = [] } = Object.groupBy(cases, ({ result }) => result);
     const health =
       failed.length > 0 ? "critical" : leftovers.length > 0 || passed.length === 0 ? "warning" : "ok";
-    await output.result("verify", { health, cases, leftovers }, () => [
-      ...(failed.length > 0 ? policyLines : []),
+    const hasImportFailed = objects === "pod" && failed.some(({ test }) => test === "connect");
+    const notes = [...untested, ...(hasImportFailed ? [ABOUT_MASQUERADING] : [])];
+    await output.result("verify", { health, cases, leftovers, notes }, () => [
+      ...sourceLines(cases),
+      ...notes,
+      ...(failed.length > 0 ? warning : []),
       `${MARKS[health]} ${passed.length} passed, ${failed.length} failed, ${skipped.length} skipped. ${leftovers.length > 0 ? "Some test pods are left" : "The test pods were deleted"}.`,
     ]);
     return health;

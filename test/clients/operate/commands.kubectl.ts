@@ -145,6 +145,7 @@ test("verify resolves the probes of other clusters, fails over, and deletes its 
   await expectCommand(
     `verify --contexts east,west --junit ${folder}/junit.xml`,
     0,
+    /The NetworkPolicies of your namespaces were not tested/,
     /4 passed, 0 failed, 2 skipped/,
   );
   assert.match(readFileSync(`${folder}/junit.xml`, "utf8"), /tests="6" failures="0" skipped="2"/);
