@@ -37,7 +37,7 @@ const RULES: readonly Rule[] = [
   { causes: ["TrustBundleExpires"], consequences: ["CertificateExpired"], scope: "sameSubject" },
   { causes: REFUSED_PEERS, consequences: SILENCE, scope: "sameSubject" },
   { causes: ["TermForgotten"], consequences: [...LOST_SERVICES, "NotConsented"], scope: "sameSubject" },
-  { causes: SILENCE, consequences: [...PATHS, ...LOST_SERVICES], scope: "sameSubject" },
+  { causes: SILENCE, consequences: [...PATHS, ...LOST_SERVICES, "FailedPodsListed"], scope: "sameSubject" },
   { causes: SILENCE, consequences: ["Isolated", ...HANDSHAKES], scope: "always" },
   {
     causes: ["PodRangesOverlap", "AddressNotGranted"],
@@ -46,7 +46,7 @@ const RULES: readonly Rule[] = [
   },
   {
     causes: [...PATHS, "NodeDown", "EndpointsUnreachable"],
-    consequences: [...LOST_SERVICES, "EndpointsSilent"],
+    consequences: [...LOST_SERVICES, "EndpointsSilent", "FailedPodsListed"],
     scope: "sameSubject",
   },
   { causes: ["Revoked", "NamespaceNotGranted"], consequences: ["ImportWithdrawn"], scope: "sameSubject" },

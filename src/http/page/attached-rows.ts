@@ -18,7 +18,7 @@ type AttachedState =
  * @param broken clusters whose pods cannot be reached
  */
 export function attachedState(
-  { attached, keepsOwnPods, shares, problems }: AttachmentReport,
+  { attached, mode, keepsOwnPods, shares, problems }: AttachmentReport,
   self: string,
   broken: ReadonlySet<string>,
 ): AttachedState {
@@ -27,7 +27,8 @@ export function attachedState(
   if (!attached) return "notAttached";
   if (shares.some(({ cluster }) => broken.has(cluster))) return "cutOff";
   if (problems.length > 0) return "partlyAttached";
-  if (!keepsOwnPods || shares.every(({ cluster }) => cluster === self)) return "nearest";
+  const prefersOwnPods = keepsOwnPods && mode !== "all-pods";
+  if (!prefersOwnPods || shares.every(({ cluster }) => cluster === self)) return "nearest";
   return shares.some(({ cluster }) => cluster === self) ? "shared" : "further";
 }
 

@@ -1,6 +1,7 @@
 /** Resolves a service with assumed inputs, for the first moment and for the end. */
 import type { AttachedService } from "../../model/attached-service.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
+import { isReachable } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { attachImport } from "../attach/attach-import.ts";
 import { type ResolveInput, resolveService } from "../resolve.ts";
@@ -39,11 +40,18 @@ export function attachedOutcomeOf(
   self: ClusterId,
 ): Outcome {
   const sizes = attached.sizes && { ...attached.sizes, isFinal: true };
+  const { view } = attachImport(attached, first, self);
+  // With `all-pods`, dead pods stay listed beside the working ones: see `forecastNames`.
+  const isPartlyDead =
+    attached.request.mode === "all-pods" &&
+    view?.clusters.some(
+      ({ verdict, endpoints }) => isReachable(verdict) && endpoints.some(({ listed }) => listed),
+    );
   return {
-    first: attachImport(attached, first, self).view,
+    first: view,
     last: attachImport({ ...attached, sizes }, last, self).view,
     unexpired: unexpired && attachImport({ ...attached, sizes }, unexpired, self).view,
-    dead,
+    dead: isPartlyDead ? undefined : dead,
   };
 }
 

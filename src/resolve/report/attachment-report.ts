@@ -1,4 +1,4 @@
-import type { AttachmentProblem } from "../../model/attached-service.ts";
+import type { AttachMode, AttachmentProblem } from "../../model/attached-service.ts";
 import { type ClusterId, nameOf, type ServiceName } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
 import { type Split, splitText } from "../traffic/shares.ts";
@@ -10,6 +10,8 @@ export interface AttachmentReport extends Split {
   readonly import?: ServiceName;
   /** False if Causeway adds no endpoints to the Service: see `problems`. */
   readonly attached: boolean;
+  /** Absent without the annotation, and if the Service is not attached. */
+  readonly mode?: AttachMode;
   /** Whether the Service has endpoints of its own, which Causeway cannot take out of use. */
   readonly keepsOwnPods: boolean;
   readonly rule: string;
@@ -18,7 +20,7 @@ export interface AttachmentReport extends Split {
   /** Describes the return for which other clusters keep a part of the traffic. */
   readonly returning?: string;
   readonly problems: readonly AttachmentProblem[];
-  /** Matches of ports that may surprise. Absent if there are none. */
+  /** The names of remote pods, and matches of ports that may surprise. Absent if there are none. */
   readonly notes?: readonly string[];
 }
 
@@ -32,7 +34,8 @@ export function attachmentText(report: AttachmentReport): string {
   const { attached, shares, reserve, keepsOwnPods, returning } = report;
   if (!attached) return "not attached";
   if (shares.length === 0) return "no endpoint can be used";
-  const without = keepsOwnPods && shares.length === 1 ? ", without a reserve" : "";
+  const without =
+    keepsOwnPods && shares.length === 1 && report.mode !== "all-pods" ? ", without a reserve" : "";
   const rest = reserve.length === 0 ? without : `, with ${listText(reserve)} in reserve`;
   return `traffic goes to ${splitText(report)}${rest}${returning ? `, because ${returning}` : ""}`;
 }

@@ -3,6 +3,7 @@ import type { Finding, FindingsOf } from "../../model/health.ts";
 import type { ImportedCluster, ImportedEndpoint } from "../../model/imported-service.ts";
 import { MAX_PORT_LISTS_PER_SERVICE } from "../../model/limits.ts";
 import { compareRegions, regionOf } from "../../model/location.ts";
+import { isReachable } from "../../model/member.ts";
 import { isEndpointAddress } from "../../model/network/address.ts";
 import type { EndpointPort, Port, RefusedEndpoints, ServiceExportState } from "../../model/record.ts";
 import { portMapper } from "../merge/merge-ports.ts";
@@ -33,10 +34,12 @@ export function importCluster(
     effectivePeerState(facts) === "unreachable",
   );
   const { cluster, record, version, countsFromMs, backingPods } = state;
+  const { restoredVerdict } = facts;
   return {
     cluster,
     own: cluster === self.cluster,
     verdict: facts.verdict,
+    ...(restoredVerdict && !isReachable(restoredVerdict) && { restoredVerdict }),
     sinceMs: facts.sinceMs,
     nearness: nearnessOf(self, facts),
     region: regionOf(facts),

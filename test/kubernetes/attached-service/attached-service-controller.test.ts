@@ -319,7 +319,12 @@ test("a Service for one cluster keeps that cluster's endpoints while it is unrea
 });
 
 const REFUSED: readonly (readonly [string, JsonObject, JsonObject, RegExp])[] = [
-  ["a headless Service", { [ATTACH]: "cart" }, { clusterIP: "None" }, /headless Service cannot be attached/],
+  [
+    "a headless Service",
+    { [ATTACH]: "cart" },
+    { clusterIP: "None" },
+    /needs the annotation causeway.dev\/attach-mode/,
+  ],
   ["an ExternalName", { [ATTACH]: "cart" }, { type: "ExternalName" }, /type ExternalName/],
   [
     "a node-local Service",

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AttachedService } from "../../../src/model/attached-service.ts";
-import { attachImport, findSizedOwnPods } from "../../../src/resolve/attach/attach-import.ts";
+import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
 import { planAttachedSlices } from "../../../src/resolve/attach/attached-slices.ts";
+import { findSizedOwnPods } from "../../../src/resolve/attach/local-first.ts";
 import { attachmentText } from "../../../src/resolve/report/attachment-report.ts";
 import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";

@@ -1,0 +1,92 @@
+/** The pods that an attached Service has of its own. Kubernetes lists them, so Causeway cannot take them out of use. */
+import type { AttachedService, AttachmentProblem } from "../../model/attached-service.ts";
+import { withoutDuplicates } from "../../model/duplicate-endpoints.ts";
+import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId } from "../../model/names.ts";
+import type { Endpoint } from "../../model/record.ts";
+import { primaryOf } from "../../model/term.ts";
+import { isOnDownNode } from "../selection/port-groups.ts";
+
+/** This cluster's part of the import, if it comes from the attached Service. */
+export function findOwnExport(
+  { service }: AttachedService,
+  imported: ImportedService,
+): ImportedCluster | undefined {
+  return service === imported.service ? imported.clusters.find(({ own }) => own) : undefined;
+}
+
+/** The own pods, in the form of an export. Undefined if the Service can have none. */
+export function findOwnPods(
+  attached: AttachedService,
+  imported: ImportedService,
+  self: ClusterId,
+): ImportedCluster | undefined {
+  const endpoints = attached.ownEndpoints ?? (findOwnExport(attached, imported) && []);
+  if (endpoints === undefined) return undefined;
+  // The node check marks endpoints only in the export.
+  const down = new Set(
+    imported.clusters
+      .find(({ own }) => own)
+      ?.endpoints.filter(isOnDownNode)
+      .map(({ endpoint }) => endpoint.address),
+  );
+  const toImported = (endpoint: Endpoint): ImportedEndpoint => {
+    const each = { endpoint, ports: endpoint.ports, listed: endpoint.ready };
+    const isDown = endpoint.ready && down.has(endpoint.address);
+    return isDown ? { ...each, endpoint: { ...endpoint, isNodeDown: true }, failure: "nodeDown" } : each;
+  };
+  return {
+    cluster: self,
+    own: true,
+    verdict: "connected",
+    sinceMs: 0,
+    nearness: 0,
+    record: { ...imported.clusters[0]!.record, ports: attached.ports },
+    endpoints: withoutDuplicates(endpoints).map(toImported),
+  };
+}
+
+/** Reports ready own pods in a cluster that is not the primary. */
+export function findSecondPrimary(
+  { ownEndpoints = [] }: AttachedService,
+  imported: ImportedService,
+  self: ClusterId,
+): AttachmentProblem | undefined {
+  const although = ownEndpoints.some(({ ready }) => ready) ? whyNotPrimary(imported, self) : undefined;
+  return although === undefined ? undefined : { reason: "SecondPrimary", message: stayText(although) };
+}
+
+/** Reports ready own pods whose export is drained, or has weight 0. */
+export function findTakenOut(
+  attached: AttachedService,
+  imported: ImportedService,
+): AttachmentProblem | undefined {
+  const exported = findOwnExport(attached, imported);
+  const although = exported?.endpoints.some(({ endpoint }) => endpoint.ready)
+    ? whyTakenOut(exported)
+    : undefined;
+  return although === undefined ? undefined : ownPodsStay(although);
+}
+
+export function ownPodsStay(although: string): AttachmentProblem {
+  return { reason: "OwnPodsStay", message: stayText(although) };
+}
+
+export function whyTakenOut({ eligibility, weight }: ImportedCluster): string | undefined {
+  if (eligibility?.kind === "draining")
+    return `${eligibility.by === "export" ? "its export" : "this cluster"} is draining`;
+  if (eligibility?.kind === "maintenance") return "this cluster is in maintenance";
+  return weight === 0 ? "this cluster has weight 0" : undefined;
+}
+
+/** @returns undefined if the service has no primary, or this cluster is the primary */
+export function whyNotPrimary({ terms }: ImportedService, self: ClusterId): string | undefined {
+  if (terms?.isForgotten) return "this cluster was a standby";
+  const primary = primaryOf(terms?.followed) ?? self;
+  if (primary !== self) return `${primary} is the primary`;
+  return terms?.loss && terms.loss.kind !== "noExport" ? "this installation is not the primary" : undefined;
+}
+
+function stayText(although: string): string {
+  return `The Service's local pods still receive traffic although ${although}, because Kubernetes lists every ready pod: scale them down to move it`;
+}

@@ -1,0 +1,23 @@
+import type { ImportedService } from "../../model/imported-service.ts";
+import { attachedObject } from "./attachment-report.ts";
+import type { ExplainedEndpoint, Explanation } from "./explain.ts";
+
+/**
+ * Adds to the explanation of an import that a Service with the mode `all-pods` still lists the pods that the import leaves out.
+ * @param views those of such Services
+ */
+export function withListedPods(explanation: Explanation, views: readonly ImportedService[]): Explanation {
+  if (views.length === 0) return explanation;
+  const listedBy = new Map<string, string>();
+  for (const { service, clusters } of views)
+    for (const { endpoint, listed } of clusters.flatMap(({ endpoints }) => endpoints))
+      if (listed) listedBy.getOrInsert(endpoint.address, attachedObject(service));
+  const complete = (endpoint: ExplainedEndpoint): ExplainedEndpoint => {
+    const service = endpoint.decision === "chosen" ? undefined : listedBy.get(endpoint.address);
+    return service === undefined
+      ? endpoint
+      : { ...endpoint, because: `${endpoint.because}; ${service} still lists it, with its name` };
+  };
+  const clusters = explanation.clusters.map((each) => ({ ...each, endpoints: each.endpoints.map(complete) }));
+  return { ...explanation, clusters };
+}

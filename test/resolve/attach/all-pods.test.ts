@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { attachedState } from "../../../src/http/page/attached-rows.ts";
+import type { ClusterId } from "../../../src/model/names.ts";
+import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
+import { attachedConsequences } from "../../../src/resolve/forecast/loss-forecast.ts";
+import { forecastNames } from "../../../src/resolve/forecast/names-forecast.ts";
+import type { LostPart } from "../../../src/resolve/report/losses.ts";
+import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
+import { resolveService } from "../../../src/resolve/resolve.ts";
+import { CART, EAST, makeEndpoint, makeInput, makeState, presentOf, WEST } from "../builders.ts";
+import { following, promotionOf } from "../term-builders.ts";
+import { cart, describe } from "./fixture.ts";
+
+const OWN = makeEndpoint("10.1.0.1", { hostname: "db-0" });
+const REMOTE = makeEndpoint("10.2.0.1", { hostname: "db-1", zone: "eu-b" });
+const EXPORTS = [makeState(EAST, { type: "Headless" }, [OWN]), makeState(WEST, { type: "Headless" }, [REMOTE])];
+const DB = cart({ isHeadless: true, ownEndpoints: [OWN], request: { kind: "valid", import: CART, mode: "all-pods" } });
+
+function predict(loss: LostPart, attached = DB): readonly string[] {
+  const input = makeInput(EXPORTS);
+  const forecast = [[attached], resolveService(input)!, presentOf(input), [loss]] as const;
+  return [
+    ...attachedConsequences(...forecast).map(({ kind }) => kind),
+    ...forecastNames(...forecast).map(({ message }) => message),
+  ];
+}
+
+test("forecastNames keeps the pods of a lost or drained cluster listed, and predicts no move of their traffic", () => {
+  assert.deepEqual(predict({ cluster: WEST }), [
+    "it would keep listing the failed pods of west (db-1), so connections to its own name could fail",
+  ]);
+  assert.deepEqual(predict({ cluster: WEST, change: "drain" }), [
+    "it would keep listing the drained pods of west (db-1), so they would keep their traffic",
+  ]);
+  assert.equal(predict({ cluster: WEST }, { ...DB, ownEndpoints: [] })[0], "nothing");
+});
+
+test("forecastNames lists the names that a removed export or a lost zone takes away, but no running local pod", () => {
+  const removed = ["moved", "db-1 of west would no longer resolve"];
+  assert.deepEqual(predict({ cluster: WEST, change: "removal" }), removed);
+  assert.deepEqual(predict({ cluster: WEST, zone: "eu-b" }), removed);
+  assert.doesNotMatch(predict({ cluster: EAST, change: "removal" }).join(), /resolve/);
+});
+
+test("attachImport gives a standby's pods no names with all-pods, and reports the local pods of a standby", () => {
+  const withPrimary = (cluster: ClusterId) => describe(DB, EXPORTS, { terms: following(promotionOf(cluster, 1)) });
+  assert.equal(withPrimary(EAST), "traffic goes to east");
+  assert.match(withPrimary(WEST), /^traffic goes to east 50 %, west 50 %\nSecondPrimary: /);
+});
+
+test("attachedState does not call the remote pods of all-pods a failover", () => {
+  const imported = resolveService(makeInput(EXPORTS));
+  const report = reportAttachment(CART, DB.request, imported, attachImport(DB, imported, EAST));
+  assert.equal(attachedState(report, EAST, new Set()), "nearest");
+});
