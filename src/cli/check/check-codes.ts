@@ -29,5 +29,6 @@ export const CHECK_CODES: ReadonlyMap<string, string> = new Map([
   ["PathNotChecked", "The health check has not tested whether this cluster reaches the pods of a peer"],
   ["Peers", "This cluster has not joined any other"],
   ["Replicas", "A replica of the daemon is missing, is not ready, or has run out of memory"],
+  ["ReverseRanges", "Forwarded reverse ranges hide names that a Service with the mode all-pods may need"],
   ["Services", "Some exports are not reported as imported by all clusters"],
 ]);

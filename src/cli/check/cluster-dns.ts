@@ -1,12 +1,13 @@
 import { isReverseZone } from "../../model/network/reverse-zones.ts";
 import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
 import { type DnsPlan, likelyCauses, outdatedText, UPDATE_STEP } from "../../setup/cluster-dns/dns-plan.ts";
-import { planClusterDns, readDaemonAddress } from "../../setup/cluster-dns/forwarding.ts";
+import { planClusterDns, readDaemonAddress, readDnsSettings } from "../../setup/cluster-dns/forwarding.ts";
 import { listText } from "../../text/printable.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
 import { forwardingOf, isVerified, readStatus, verifiedText, viewOf } from "../install/configure-dns.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type CheckFinding, passed } from "./finding.ts";
+import { checkReverseRanges } from "./reverse-ranges.ts";
 
 const CHECK = { group: "dns", code: "ClusterDns" } as const;
 
@@ -25,9 +26,11 @@ export async function checkClusterDns(
       { ...CHECK, result: "critical", message: "Service causeway-dns is missing", ...commands.reinstall },
     ];
   const plan = await planClusterDns(api, namespace, viewOf(status), commands.kubectl());
+  const { reverseRanges } = await readDnsSettings(api, namespace);
   return [
     judgeClusterDns(plan, forwardingOf(status), address, commands),
     ...outdatedFindings(plan, commands),
+    ...checkReverseRanges(reverseRanges, status?.attached ?? []),
   ];
 }
 

@@ -1,4 +1,4 @@
-/** `install --pull-secret` and `--config`. The tests build on each other. */
+/** `install --pull-secret`, `--config` and `--reverse-ranges`. The tests build on each other. */
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -6,6 +6,8 @@ import { test } from "node:test";
 import { parse, stringify } from "yaml";
 import type { ConfigMap } from "../../../src/setup/object-types.ts";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
+import { eventually } from "../../support/eventually.ts";
+import { causeway } from "../../support/run-command.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { allCommandsOf, allYamlOf } from "../documents.ts";
 import { CORE, DEPLOYMENT, useEmptyClusters } from "./empty-clusters.ts";
@@ -148,4 +150,26 @@ test("install after uninstall waits until the gossip Service is gone, and keeps 
   assert.equal(await install.ended(), 0, install.output);
   assert.ok(await east.api.get(service));
   await assertPullSecrets("registry");
+});
+
+test("check warns of reverse ranges only beside a Service that lists all pods", async () => {
+  const check = async () => (await causeway("check", "--context=east", "--only=dns")).stdout;
+  const metadata = {
+    name: "etcd",
+    annotations: { "causeway.dev/attach": "etcd", "causeway.dev/attach-mode": "all-pods" },
+  };
+  const spec = { clusterIP: "None", selector: { app: "etcd" } };
+  await ok(`${INSTALL} --reverse-ranges=10.2.0.0/16`);
+  await awaitCommand("status --context=east", 0);
+  assert.doesNotMatch(await check(), /ReverseRanges/);
+  await east.api.save("/api/v1/namespaces/default/services/etcd", {
+    apiVersion: "v1",
+    kind: "Service",
+    metadata,
+    spec,
+  });
+  await expectCommand("export etcd -n default --context=east", 0);
+  await eventually(async () => assert.match(await check(), /! ReverseRanges: .*default\/etcd/s));
+  await ok(`${INSTALL} --reverse-ranges=none`);
+  assert.doesNotMatch(await check(), /ReverseRanges/);
 });

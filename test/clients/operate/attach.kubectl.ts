@@ -231,3 +231,49 @@ test("export changes nothing after a mistake", async () => {
   await expectCommand("export --all -A", 2, /needs --selector/);
   await kubectl.fails(`${IN_SHOP} get serviceexport db`);
 });
+
+test("explain, whatif, drain and promote say what happens to the names of pods with all-pods", async () => {
+  const ALL = "--contexts east,west,north";
+  const NAME = "db.shop.svc.cluster.local";
+  // The demo has no `ordinals`, so west runs db-0 and db-1, and east a pod without a name.
+  await kubectl.ok(`${IN_SHOP} scale statefulset db --replicas=0`);
+  await kubectl.ok(`${IN_SHOP} patch service db -p`, [
+    '{"spec":{"selector":{"app.kubernetes.io/name":"orders"}}}',
+  ]);
+  await kubectl.ok(`${IN_SHOP} annotate service db causeway.dev/attach=db causeway.dev/attach-mode=all-pods`);
+  await expectCommand("export db -n shop --contexts east,west", 0);
+  await awaitCommand(
+    `explain db-1.${NAME} --context east`,
+    0,
+    /db-1.db.shop.svc.cluster.local resolves to 10\.20\.[\d.]+ in west/,
+    /it uses all pods of every cluster/,
+    /Names from west: db-0, db-1/,
+  );
+  await expectCommand(`explain db-2.${NAME} --context east`, 2, /lists no ready pod db-2, only .*db-0, db-1/);
+  const whatIf = await expectCommand(
+    "whatif --context east --without west",
+    2,
+    /NAMES +Service shop\/db: it would keep listing the failed pods of west \(db-0, db-1\)/,
+  );
+  assert.doesNotMatch(whatIf, /(moves|NO ENDPOINTS) +Service shop\/db/);
+  await expectCommand(
+    `promote shop/db --to east --dry-run ${ALL}`,
+    0,
+    /NAMES +Service shop\/db: db-0, db-1 of west would no longer resolve/,
+  );
+  await expectCommand(
+    `drain west --service shop/db --yes ${ALL}`,
+    0,
+    /NAMES +Service shop\/db: it would keep listing the drained pods of west \(db-0, db-1\)/,
+    /No restart is suggested for shop\/db/,
+  );
+  await awaitCommand(
+    `explain db-1.${NAME} --context east`,
+    0,
+    /resolves to 10\.20\./,
+    /left out: west is draining.*; Service shop\/db still lists it, with its name/,
+  );
+  await expectCommand(`undrain west --service shop/db ${ALL}`, 0);
+  await expectCommand(`promote shop/db --to east --yes ${ALL}`, 0);
+  await awaitCommand(`explain db-1.${NAME} --context east`, 2, /lists no ready pod db-1/);
+});
