@@ -49,6 +49,7 @@ const PARALLEL_FILES: ReadonlySet<string> = new Set(
     "slices",
     "connectivity",
     "names",
+    "attached-names",
     "services",
     "endpoints",
     "conflicts",
