@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { partOf } from "../clients/documents.ts";
 import { eventually } from "./eventually.ts";
 
 const STEP = /^```sh\n(.*?)\n```$(?:\n\n```text\n(.*?)^```$)?/gms;
@@ -52,7 +53,24 @@ export async function followPage(
   const page = readFileSync(path, "utf8");
   const end = until === undefined ? page.length : page.indexOf(`\n${until}\n`);
   assert.ok(end > 0, `${path} has no ${until}`);
-  for (const [step, commands = "", sample] of page.slice(0, end).matchAll(STEP)) {
+  await followText(path, page.slice(0, end), run);
+}
+
+/** Like {@link followPage}, from a `##` heading to the next one. */
+export function followSection(
+  path: string,
+  heading: string,
+  run: (commands: string) => Promise<string>,
+): Promise<void> {
+  return followText(path, partOf(readFileSync(path, "utf8"), heading), run);
+}
+
+async function followText(
+  path: string,
+  text: string,
+  run: (commands: string) => Promise<string>,
+): Promise<void> {
+  for (const [step, commands = "", sample] of text.matchAll(STEP)) {
     if (sample === undefined) {
       await run(commands);
       continue;
