@@ -54,15 +54,18 @@ export function readConfig(argv: readonly string[], environment: NodeJS.ProcessE
  */
 export function readSettingsFiles(paths: readonly string[]): {
   readonly values: ReadonlyMap<string, unknown>;
+  /** The groups that a file names without any key below them. */
+  readonly blankGroups: ReadonlySet<string>;
   readonly problems: readonly string[];
 } {
   const problems: string[] = [];
+  const blankGroups = new Set<string>();
   const values = new Map<string, unknown>();
   for (const path of paths)
-    for (const [key, value] of readFile(path, problems) ?? [])
+    for (const [key, value] of readFile(path, problems, blankGroups) ?? [])
       values.set(key, !Array.isArray(value) && isBlank(value) ? null : mergeValues(values.get(key), value));
   parseAll(givenValues(new Map(), {}, values), problems, new Set());
-  return { values, problems };
+  return { values, blankGroups, problems };
 }
 
 /** Merges as Helm does: maps key by key, where null removes a key. Any other later value replaces the earlier one. */
@@ -159,14 +162,18 @@ function unknownFlag(name: string): string {
 const MAX_FILE_BYTES = 1_024 * 1_024;
 
 /** @returns values by key; undefined if no file is named, or if it cannot be read */
-function readFile(path: string, problems: string[]): ReadonlyMap<string, unknown> | undefined {
+function readFile(
+  path: string,
+  problems: string[],
+  blankGroups?: Set<string>,
+): ReadonlyMap<string, unknown> | undefined {
   if (path === "") {
     problems.push("no configuration: name its file with --config FILE or CAUSEWAY_CONFIG (see --help)");
     return undefined;
   }
   try {
     const document = parseDocument(decodeText(readFileAtMost(path, MAX_FILE_BYTES)));
-    if (document !== undefined) return flatten(document, path, problems);
+    if (document !== undefined) return flatten(document, path, problems, blankGroups);
     problems.push(`config file ${quote(path)} is empty`);
     return undefined;
   } catch (cause) {
@@ -181,7 +188,12 @@ const KEYS = NAMED_SETTINGS.map(({ key }) => key);
 const TEXT_SETTINGS = NAMED_SETTINGS.filter(({ asText }) => asText);
 
 /** Converts nested keys to dotted ones, and reports unknown keys. */
-function flatten(document: YamlMap, path: string, problems: string[]): ReadonlyMap<string, unknown> {
+function flatten(
+  document: YamlMap,
+  path: string,
+  problems: string[],
+  blankGroups?: Set<string>,
+): ReadonlyMap<string, unknown> {
   const found = new Map<string, unknown>();
   const walk = (node: YamlMap, prefix: string): void => {
     for (const [name, { value, line, isOmitted }] of node.entries) {
@@ -190,8 +202,8 @@ function flatten(document: YamlMap, path: string, problems: string[]): ReadonlyM
       const keysBelow = KEYS.filter((each) => each.startsWith(`${key}.`));
       const isGroup = keysBelow.length > 0;
       // A group whose keys are all commented out must not reset the installed settings.
-      if (isGroup && isOmitted) continue;
-      if (NAMED_SETTINGS.some((setting) => setting.key === key)) found.set(key, toPlain(value));
+      if (isGroup && isOmitted) blankGroups?.add(key);
+      else if (NAMED_SETTINGS.some((setting) => setting.key === key)) found.set(key, toPlain(value));
       else if (isGroup && value instanceof YamlMap) walk(value, `${key}.`);
       else if (isGroup && value === null)
         for (const each of keysBelow) found.set(each, found.get(each) ?? null);

@@ -21,9 +21,12 @@ const REFUSED_KEYS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** @throws DaemonError CONFIG_INVALID with all problems of the single settings */
-export function readSettings(paths: readonly string[]): Settings {
+export function readSettings(paths: readonly string[]): {
+  readonly settings: Settings;
+  readonly blankGroups: ReadonlySet<string>;
+} {
   if (paths.includes("")) throw usageError("--config must name a file");
-  const { values, problems } = readSettingsFiles(paths);
+  const { values, blankGroups, problems } = readSettingsFiles(paths);
   const refused = [...REFUSED_KEYS].flatMap(([key, why]) =>
     (values.get(key) ?? null) !== null ? `${key} is not allowed: ${why}` : [],
   );
@@ -34,7 +37,7 @@ export function readSettings(paths: readonly string[]): Settings {
       : [...problems, ...refused],
   );
   // `dns: null` must not reset a key that no file could set again.
-  return new Map([...values].filter(([key]) => !REFUSED_KEYS.has(key)));
+  return { settings: new Map([...values].filter(([key]) => !REFUSED_KEYS.has(key))), blankGroups };
 }
 
 /**

@@ -142,7 +142,7 @@ test("planInstallation adds the startup probe to an older Deployment, but no sec
 function settingsOf(text: string): InstallOptions["settings"] {
   using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-settings-`);
   writeFileSync(`${folder.path}/settings.yaml`, text);
-  return readSettings([`${folder.path}/settings.yaml`]);
+  return readSettings([`${folder.path}/settings.yaml`]).settings;
 }
 
 test("planInstallation replaces each spelling of a setting, and keeps the meaning of numbers and texts", () => {

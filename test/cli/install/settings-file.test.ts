@@ -32,9 +32,24 @@ test("install --config refuses the settings that need more than the ConfigMap, a
   assert.throws(() => readSettings([""]), /must name a file/);
 });
 
+test("install --config says that a blank group changes nothing, and names null", async (t) => {
+  const east = new MemoryCluster(t);
+  const install = `install --image=registry.example/causeway:1 --no-dns --no-wait --config=${FILE}`;
+  const expectLine = (text: string, ...lines: readonly string[]) => {
+    writeFileSync(FILE, text);
+    return east.expect(install, 0, "✓ Kubernetes…", ...lines, "✓ CRDs…", "…");
+  };
+  await expectLine("log:\n  level: debug");
+  await expectLine(
+    "log:\n  # level: debug",
+    '- the blank group log in --config changes nothing: … "log: null"',
+  );
+  await expectLine("log: null", "- reset log.level…");
+});
+
 test("readSettings resets a null group, except its listener", () => {
   writeFileSync(FILE, "dns: null");
-  const settings = readSettings([FILE]);
+  const { settings } = readSettings([FILE]);
   assert.deepEqual([settings.get("dns.ttlSeconds"), settings.has("dns.listen")], [null, false]);
 });
 
