@@ -21,7 +21,7 @@ export function findProblems(
     ...findOwnProblems(facts),
     ...facts.members.filter(({ self }) => !self).flatMap((member) => memberProblems(member, facts)),
     ...facts.members.flatMap(pathProblems),
-    ...nodeProblems(facts.nodes, facts.refusingNodes, facts.self.pause !== undefined),
+    ...nodeProblems(facts, facts.self.pause !== undefined),
     ...pauseProblems(facts),
     ...facts.seeds.flatMap((seed) => seedProblems(seed, facts.members)),
     ...(facts.clusterWarnings ?? []).map(({ reason, object, message, ...fields }) =>

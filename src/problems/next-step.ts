@@ -1,6 +1,6 @@
 import { isProblemCode, type ProblemCode } from "../model/problems.ts";
 import type { Problem } from "./problem.ts";
-import { DRAINED_HELP, FROZEN_HELP, PROBLEM_HELP } from "./problem-help.ts";
+import { DRAINED_HELP, FROZEN_HELP, PROBLEM_HELP, READY_NODE_HELP } from "./problem-help.ts";
 import {
   DESCRIBE_DNS_SERVICE,
   DESCRIBE_POLICY,
@@ -78,9 +78,15 @@ export function nextStepText(code: ProblemCode): string {
 }
 
 /** A list of conflicts has the step of the first. The code of a newer daemon has none. */
-function helpOf({ code, effect, drain }: Problem): (typeof PROBLEM_HELP)[ProblemCode] | undefined {
+function helpOf({
+  code,
+  effect,
+  drain,
+  hasReadyNode,
+}: Problem): (typeof PROBLEM_HELP)[ProblemCode] | undefined {
   if (drain) return DRAINED_HELP;
   if (effect === "frozen") return FROZEN_HELP;
+  if (hasReadyNode) return READY_NODE_HELP;
   const [first = ""] = code.split(",", 1);
   return isProblemCode(first) ? PROBLEM_HELP[first] : undefined;
 }

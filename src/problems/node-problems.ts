@@ -1,5 +1,5 @@
-import type { NodesByState } from "../model/node.ts";
 import { listText } from "../text/printable.ts";
+import type { StatusFacts } from "./facts.ts";
 import { type Problem, problemOf } from "./problem.ts";
 
 const MAX_NAMED = 5;
@@ -28,12 +28,11 @@ const REPORTS = [
 ] as const;
 
 export function nodeProblems(
-  nodes: NodesByState | undefined,
-  refusing: readonly string[] = [],
+  { nodes, refusingNodes, isReadyNodeDown }: Pick<StatusFacts, "nodes" | "refusingNodes" | "isReadyNodeDown">,
   isPaused = false,
 ): readonly Problem[] {
   return REPORTS.flatMap(({ state, code, text }) => {
-    const names = (state === "refusing" ? refusing : nodes?.[state])?.toSorted() ?? [];
+    const names = (state === "refusing" ? refusingNodes : nodes?.[state])?.toSorted() ?? [];
     if (names.length === 0) return [];
     const message = `${names.length === 1 ? "Node" : "Nodes"} ${listText(names, MAX_NAMED)} ${text}`;
     return problemOf(
@@ -42,6 +41,7 @@ export function nodeProblems(
       isPaused && state === "down"
         ? `${message}, or from a cluster whose checks are paused, such as this one`
         : message,
+      state === "down" && isReadyNodeDown ? { hasReadyNode: true } : {},
     );
   });
 }

@@ -311,3 +311,25 @@ test("NodeCheck tries the control pods of a small cluster twice a minute at rest
   await cluster.clock.advance(59_000);
   assert.equal(cluster.dialed.filter((name) => name === "pod on a-1").length, 2);
 });
+
+test("NodeCheck.isReadyNodeDown is true until Kubernetes reports the node as not ready", async () => {
+  using cluster = await started({ a: 3 });
+  assert.equal(cluster.check.isReadyNodeDown, false);
+  cluster.fail(["a-1"]);
+  await cluster.clock.advance(4_000);
+  assert.equal(cluster.check.isReadyNodeDown, true);
+  cluster.nodes = new Map(cluster.nodes).set("a-1", { ...cluster.nodes.get("a-1")!, isReady: false });
+  await cluster.clock.advance(1_000);
+  assert.deepEqual([cluster.down, cluster.check.isReadyNodeDown], [["a-1"], false]);
+});
+
+test("NodeCheck marks nodes that an egress policy omits only if no pod responds, and for at most two minutes", async () => {
+  const workers = ["a-0", "a-1", "a-2", "a-3"];
+  using cluster = await started({ a: 4, controlPlane: 3 }, workers);
+  cluster.hasPods = true;
+  cluster.fail([...workers, "pod on a-0", "pod on a-1", "pod on a-2"]);
+  await cluster.clock.advance(10_000);
+  assert.deepEqual([cluster.down, cluster.check.isReadyNodeDown], [["a-0", "a-1", "a-2"], true]);
+  await cluster.clock.advance(115_000);
+  assert.deepEqual([cluster.down, cluster.check.states.blocked.toSorted()], [[], workers]);
+});

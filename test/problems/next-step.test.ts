@@ -8,6 +8,8 @@ import { fakeCluster } from "../cli/common/fake-cluster.ts";
 import { facts, member } from "../http/facts.ts";
 import { EAST, WEST } from "../resolve/builders.ts";
 
+const NO_NODES = { responding: [], down: [], inconclusive: [], blocked: [] };
+
 test("nextStepOf suggests no change to the Corefile if the DNS Service has no pod", () => {
   const commandFor = (lacksDnsPod: boolean) =>
     nextStepOf(problemOf("ClusterDnsNotForwarding", "clusterset.local", "", { lacksDnsPod })).words.join(" ");
@@ -26,10 +28,36 @@ test("status, check and docs give one next step for a broken path", async () => 
   await using _ = await fakeCluster({
     leader: { status: () => facts({ members: [member("west", { path })] }) },
   });
-  const advice = /heck that the other cluster is running, then the routes and firewalls between the pods: /;
-  await expectCommand("status", 2, advice, /causeway check --context east/);
+  const advice =
+    /heck that the other cluster is running, then the routes, firewalls and NetworkPolicies between the pods: /;
+  const egress = /its own egress policy can: `\S*causeway verify --contexts HERE,PEER`/;
+  await expectCommand("status", 2, egress, advice, /causeway check --context east/);
   await expectCommand("check --only peers", 2, /next: +\S*causeway verify --contexts east,west/);
   await expectCommand("docs PathBroken", 0, advice, /`causeway verify --contexts HERE,PEER`/);
+});
+
+test("the step for a silent node names the daemon's egress policy while Kubernetes reports the node as ready", async () => {
+  let isReadyNodeDown = true;
+  const nodes = { ...NO_NODES, down: ["east-2"] };
+  await using _ = await fakeCluster({ leader: { status: () => facts({ nodes, isReadyNodeDown }) } });
+  const advice = /the daemon's egress NetworkPolicy allow TCP port 10256/;
+  await expectCommand("status", 1, advice);
+  await expectCommand("check --only cluster", 1, advice, /next: +kubectl .* describe networkpolicies/);
+  isReadyNodeDown = false;
+  assert.doesNotMatch(await expectCommand("status", 1, /repair or remove those nodes/), /NetworkPolicy/);
+});
+
+test("status says what a problem of the nodes means for clients", async () => {
+  for (const [ofNodes, headline] of [
+    [
+      { nodes: { ...NO_NODES, inconclusive: ["east-2"] } },
+      /If nodes of east have failed, requests still go to/,
+    ],
+    [{ refusingNodes: ["east-2"] }, /Clients on some nodes of east may use outdated endpoints/],
+  ] as const) {
+    await using _ = await fakeCluster({ leader: { status: () => facts(ofNodes) } });
+    assert.doesNotMatch(await expectCommand("status", 1, headline), /to nodes may fail/);
+  }
 });
 
 test("a stopped former primary has the step of SecondPrimary, and a failed new one has its own", () => {

@@ -147,7 +147,7 @@ spec:
           labels: { severity: critical }
           annotations:
             summary: "Clusters that receive traffic, but whose pods can no longer be reached: {{ $value }}"
-            description: Connections to their endpoints fail. `kubectl causeway status` names each cluster and the addresses that were tried. Check routes, firewalls and security groups between the pods.
+            description: Connections to their endpoints fail. `kubectl causeway status` names each cluster and the addresses that were tried. Check routes, firewalls, security groups and NetworkPolicies between the pods.
             runbook_url: deploy/runbooks/peers/CausewayPathBroken.md
         - alert: CausewayIsolated
           expr: max by (cluster) (causeway_isolated) == 1

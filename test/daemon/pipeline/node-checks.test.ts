@@ -46,7 +46,9 @@ test("listCheckedNodes takes an InternalIP that the pod can reach, and none that
 });
 
 test("nodeProblems has one problem for all nodes in a state, and none for nodes that respond", () => {
-  const problems = nodeProblems({ responding: ["a"], down: ["c", "b"], inconclusive: [], blocked: ["d"] });
+  const problems = nodeProblems({
+    nodes: { responding: ["a"], down: ["c", "b"], inconclusive: [], blocked: ["d"] },
+  });
   assert.deepEqual(
     problems.map(
       ({ severity, code, message }) => `${severity} ${code} ${message.split(/ stopped| cannot/)[0]}`,
