@@ -1,5 +1,6 @@
 /** The meanings of the codes that only `check` prints. The codes of the daemon's problems are in `problems/problem-help.ts`. */
 export const CHECK_CODES: ReadonlyMap<string, string> = new Map([
+  ["ApiAccess", "A pod of Causeway cannot reach the API server, for example because of a NetworkPolicy"],
   ["CaExpiresSoon", "The CA of this cluster expires within 60 days"],
   [
     "CertificateController",

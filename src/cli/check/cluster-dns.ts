@@ -5,8 +5,14 @@ import { planClusterDns, readDaemonAddress, readDnsSettings } from "../../setup/
 import { listText } from "../../text/printable.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
 import { forwardingOf, isVerified, readStatus, verifiedText, viewOf } from "../install/configure-dns.ts";
+import {
+  DNS_SUSPICION,
+  mayPolicyBlockDns,
+  type PolicyHint,
+  readPolicyHint,
+} from "../install/policy-hints.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
-import { type CheckFinding, passed } from "./finding.ts";
+import { type CheckFinding, passed, type Remedy } from "./finding.ts";
 import { checkReverseRanges } from "./reverse-ranges.ts";
 
 const CHECK = { group: "dns", code: "ClusterDns" } as const;
@@ -27,8 +33,10 @@ export async function checkClusterDns(
     ];
   const plan = await planClusterDns(api, namespace, viewOf(status), commands.kubectl());
   const { reverseRanges } = await readDnsSettings(api, namespace);
+  const forwarding = forwardingOf(status);
+  const hint = mayPolicyBlockDns(forwarding) ? await readPolicyHint(daemon) : undefined;
   return [
-    judgeClusterDns(plan, forwardingOf(status), address, commands),
+    judgeClusterDns(plan, forwarding, address, commands, hint),
     ...outdatedFindings(plan, commands),
     ...checkReverseRanges(reverseRanges, status?.attached ?? []),
   ];
@@ -50,11 +58,13 @@ export function outdatedFindings(
   }));
 }
 
+/** @param hint given if a NetworkPolicy can explain the failed queries */
 export function judgeClusterDns(
   plan: DnsPlan,
   forwarding: readonly ZoneForwarding[],
   address: string,
-  commands: Pick<CommandsToCopy, "operate" | "kubectl" | "inDaemonNamespace">,
+  commands: Pick<CommandsToCopy, "operate" | "kubectl" | "inDaemonNamespace" | "policyRemedy">,
+  hint?: PolicyHint,
 ): CheckFinding {
   const { missingZones, changes, instructions } = plan;
   const missing = listText(missingZones);
@@ -70,13 +80,13 @@ export function judgeClusterDns(
   const warn = (
     message: string,
     steps: readonly string[],
-    next = commands.kubectl("-n", "kube-system", "get", "configmaps"),
+    remedy: Remedy = { next: commands.kubectl("-n", "kube-system", "get", "configmaps") },
   ): CheckFinding => ({
     ...CHECK,
     result: "warning",
     message,
     details: steps.flatMap((step) => step.trimEnd().split("\n")),
-    next,
+    ...remedy,
   });
   // An answered query outweighs settings that this command does not understand.
   const isExplained = isVerified(forwarding) && lacksNames && !missingZones.some(isReverseZone);
@@ -89,12 +99,16 @@ export function judgeClusterDns(
     );
   if (isVerified(forwarding)) return passed(CHECK.group, CHECK.code, verifiedText(forwarding));
   const isSet = `the cluster's DNS server is set to forward to ${address}`;
+  const failure = `${isSet}, but queries do not reach the daemon`;
+  if (hint !== undefined)
+    return {
+      ...warn(failure, likelyCauses(plan), commands.policyRemedy(hint)),
+      advice: [`${DNS_SUSPICION}. ${hint.advice}.`],
+    };
   if (forwarding.some(({ reason }) => reason !== ""))
-    return warn(
-      `${isSet}, but queries do not reach the daemon`,
-      likelyCauses(plan),
-      commands.inDaemonNamespace("describe", "service", "causeway-dns"),
-    );
+    return warn(failure, likelyCauses(plan), {
+      next: commands.inDaemonNamespace("describe", "service", "causeway-dns"),
+    });
   return {
     ...CHECK,
     result: "info",

@@ -40,6 +40,12 @@ export function passed(group: Group, code: string, message: string): CheckFindin
   return { group, code, result: "ok", message };
 }
 
+export function remedyOf(finding: Remedy): Remedy {
+  if ("next" in finding) return { next: finding.next };
+  const { repair, owner } = finding;
+  return owner === undefined ? { repair } : { repair, owner };
+}
+
 export function healthOfFindings(findings: readonly CheckFinding[]): Health {
   return worstOf(findings.map(({ result }) => (result === "info" ? "ok" : result)));
 }

@@ -7,7 +7,7 @@ const MIN_TEXT_WIDTH = 24;
 /** The indentation of a line, with its mark or its number. */
 const MARGIN = /^ *([✓!✗?-] |\d\. )?/;
 /** A command at the end of a line. A line break would keep it from being pasted into a shell. */
-const COMMAND = /(?<=^ *|: +)(kubectl|(src\/cli\/)?causeway) (?!.*[:.] ).*$/;
+const COMMAND = /(?<=^ *|: +)(kubectl|helm|(src\/cli\/)?causeway) (?!.*[:.] ).*$/;
 
 /** Breaks a line at spaces. Further lines are indented: below the last column if that leaves enough room, or else by the margin. */
 export function wrapLine(line: string, width: number): readonly string[] {

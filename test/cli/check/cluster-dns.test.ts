@@ -18,7 +18,12 @@ const CONFIGURED = coreDns(forwardingTo(DAEMON));
 async function judge(objects: readonly KubeObject[], state?: ZoneForwarding["state"]): Promise<string> {
   const reason = state === "unverified" ? "no reply" : "";
   const forwarding = state ? [{ zone: "clusterset.local", state, servers: ["10.96.0.10:53"], reason }] : [];
-  const commands = { operate: () => "", kubectl: () => "", inDaemonNamespace: () => "" };
+  const commands = {
+    operate: () => "",
+    kubectl: () => "",
+    inDaemonNamespace: () => "",
+    policyRemedy: () => ({ next: "" }),
+  };
   const plan = await new DnsObjects(objects).plan();
   const { result, message, details = [] } = judgeClusterDns(plan, forwarding, DAEMON, commands);
   return [`${result}: ${message}`, ...details].join("\n");

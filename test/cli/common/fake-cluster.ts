@@ -13,6 +13,8 @@ export interface FakeCluster extends AsyncDisposable {
   tunnels(): readonly number[];
   /** Answers the calls whose arguments or input contain `words` with an object, or fails them with a message. A later rule has precedence. */
   answer(words: string, response: object | boolean | string): void;
+  /** Like {@link answer}, for a call that prints text. */
+  answerText(words: string, text: string): void;
 }
 
 const KUBECTL = `#!/bin/sh
@@ -61,14 +63,17 @@ export async function fakeCluster(
   process.env.PATH = `${folder}:${process.env.PATH}`;
   const read = (file: string) => readFileSync(`${folder}/${file}`, { encoding: "utf8", flag: "a+" });
   let ruleCount = 0;
+  const addRule = (words: string, suffix: "json" | "error", text: string) => {
+    ruleCount += 1;
+    writeFileSync(`${folder}/rule-${String(ruleCount).padStart(3, "0")}.${suffix}`, `${words}\n${text}`);
+  };
   return {
     folder,
-    answer(words, response) {
-      ruleCount += 1;
-      const [suffix, text] =
-        typeof response === "string" ? ["error", response] : ["json", JSON.stringify(response)];
-      writeFileSync(`${folder}/rule-${String(ruleCount).padStart(3, "0")}.${suffix}`, `${words}\n${text}`);
-    },
+    answer: (words, response) =>
+      typeof response === "string"
+        ? addRule(words, "error", response)
+        : addRule(words, "json", JSON.stringify(response)),
+    answerText: (words, text) => addRule(words, "json", text),
     calls: () => read("calls"),
     inputs: () => read("inputs"),
     tunnels: () => read("tunnels").match(/\d+/g)?.map(Number) ?? [],

@@ -32,6 +32,8 @@ export class MemoryCluster extends MemoryObjects {
   /** The kinds that the user may create, as `GROUP/RESOURCE`. */
   creatable = /^admissionregistration\.k8s\.io\/validatingadmissionpolic(ies|ybindings)$/;
   rollout = 'deployment "causeway" successfully rolled out\n';
+  /** The log of every pod. */
+  log = "";
   /** The daemon's responses, by path and query. */
   readonly responses = new Map<string, object>();
   /** The answer of a user at a terminal; undefined if there is no terminal. */
@@ -145,6 +147,8 @@ export class MemoryCluster extends MemoryObjects {
       case "delete":
         for (const object of this.#select(words, flags)) this.delete(this.pathOf(object));
         return "";
+      case "logs":
+        return this.log;
       case "create": {
         const { group, resource } = JSON.parse(input).spec.resourceAttributes;
         return String(this.creatable.test(`${group}/${resource}`));

@@ -12,6 +12,7 @@ const KINDS_BY_VERSION = {
   "cert-manager.io/v1": ["Certificate"],
   "discovery.k8s.io/v1": ["EndpointSlice"],
   "multicluster.x-k8s.io/v1beta1": ["ServiceImport"],
+  "networking.k8s.io/v1": ["NetworkPolicy"],
   "policy/v1": ["PodDisruptionBudget"],
   "rbac.authorization.k8s.io/v1": ["ClusterRoleBinding"],
 };

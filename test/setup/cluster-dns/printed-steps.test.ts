@@ -86,6 +86,7 @@ test("the Corefile for EKS keeps every server block, from install and from check
     operate: String,
     kubectl: String,
     inDaemonNamespace: String,
+    policyRemedy: () => ({ next: "" }),
   });
   const [fromCheck = ""] = /\.:53 .*\}/s.exec(onTerminal(findingLines([finding], false))) ?? [];
   for (const after of [...(await textsToCopy(objects)), fromCheck]) {
