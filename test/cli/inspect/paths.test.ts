@@ -137,6 +137,7 @@ test("status names a failed pod once, and ignores it for another namespace", asy
 test("status warns that clients of silent endpoints may be failing, and names what helps", async () => {
   for (const [kind, text] of [
     ["silent", /Clients that use them may be failing.*NetworkPolicy.*causeway verify -n shop.*`probe`/],
+    ["blocked", /never responded to this daemon at any port.*causeway verify -n shop.*masquerading/],
     ["unverified", /never responded.*Clients that use them may be failing.*causeway verify -n shop/],
   ] as const) {
     await using _ = await clusterWith({ ...WORKING, unexplained: [{ service: CART, port: "http", kind }] });
