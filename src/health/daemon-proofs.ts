@@ -3,11 +3,16 @@ import type { HostPort } from "../model/network/host-port.ts";
 import type { Outcome } from "./path-protocol.ts";
 import type { Peer, Target } from "./scopes.ts";
 
-/** Interval for each daemon. With more than 30 daemons it is one second for each, which keeps an idle daemon cheap. */
+/**
+ * Interval between two proofs of one daemon. With over 30 daemons it grows, so that an idle daemon requests only one proof per second.
+ */
 const INTERVAL_MS = 30_000;
 const PER_DAEMON_MS = 1_000;
 const RETRY_MS = 2_000;
-/** A paused daemon accepts a connection and does not respond, so a problem needs this many failures in a row. */
+/**
+ * Failures in a row before a problem is reported. One is not enough, because a paused daemon accepts a connection and does not
+ * respond.
+ */
 const FAILURES = 3;
 
 /** Asks the daemon at an address for its signature. Never rejects. */
@@ -28,7 +33,7 @@ export class DaemonProofs {
     this.#prove = prove;
   }
 
-  /** Why the program at an address is not the peer's daemon; undefined if nothing speaks against it. */
+  /** Returns why the program at an address is not the peer's daemon, or undefined if its proofs have not failed repeatedly. */
   problemOf(daemon: Target): string | undefined {
     const proof = this.#proofs.get(daemon);
     return proof !== undefined && proof.failures >= FAILURES ? proof.error : undefined;
@@ -47,7 +52,7 @@ export class DaemonProofs {
       return proof === undefined ? 0 : proof.askedMs + (proof.failures > 0 ? RETRY_MS : intervalMs);
     };
     const due = daemons.filter(({ daemon }) => dueMsOf(daemon) <= nowMs);
-    // A peer that keeps changing its addresses must leave turns to new peers.
+    // Prefer peers that have never given a proof, so that a peer which keeps changing its addresses cannot take all turns.
     const [next] = due.sort(
       (a, b) => Number(a.peer.hasWorked) - Number(b.peer.hasWorked) || dueMsOf(a.daemon) - dueMsOf(b.daemon),
     );

@@ -59,7 +59,7 @@ export class Findings {
     };
   }
 
-  /** Marks the findings of a list that have begun in the present outage of gossip. These findings are the ones before the list. */
+  /** Sets `isSinceOutage` on the findings in `next` that began during the current outage of gossip. `this` has the previous findings. */
   markSinceOutage(next: readonly Finding[], isInOutage: boolean): readonly Finding[] {
     return next.map(({ isSinceOutage: _outdated, ...finding }) => {
       const before = this.#byKey.get(keyOf(finding));
@@ -69,7 +69,7 @@ export class Findings {
     });
   }
 
-  /** The services of a cluster to which other findings apply than before. */
+  /** Lists the services whose findings in a cluster differ from `before`. */
   changedFrom(before: Findings, cluster: ClusterId, table: Table): readonly ServiceName[] {
     const differing = (one: Findings, other: Findings) =>
       one.list.filter((each) => JSON.stringify(each) !== JSON.stringify(other.#byKey.get(keyOf(each))));
@@ -96,7 +96,10 @@ export function keyOf({ node, service, port, family, address }: Omit<Finding, "c
   return node ?? `${service} ${port} ${family} ${address ?? ""}`;
 }
 
-/** Only the first findings are stored and shown. So the namespaces take turns, and each begins with its nodes and whole ports. */
+/**
+ * Orders findings so that the namespaces take turns, each with its nodes and whole ports first. Only the first findings are stored and
+ * shown.
+ */
 export function inFairOrder(findings: Iterable<Finding>): readonly Finding[] {
   const rankOf = ({ node, address }: Finding) => Number(node === undefined) + Number(address !== undefined);
   const widestFirst = [...findings].sort((a, b) => rankOf(a) - rankOf(b));
@@ -106,7 +109,7 @@ export function inFairOrder(findings: Iterable<Finding>): readonly Finding[] {
   return [...interleave(lanes.values().map((lane) => lane.values()))];
 }
 
-/** Adds the addresses of their pods to the first findings about nodes. */
+/** Adds to each finding about a node the addresses of the pods on it, until {@link MAX_STORED_PODS} addresses are listed. */
 export function withPods(findings: readonly Finding[], { pods }: Peer): readonly Finding[] {
   let left = MAX_STORED_PODS;
   return findings.map(({ pods: _restored, ...finding }) => {

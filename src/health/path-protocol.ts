@@ -22,9 +22,12 @@ export const TIMEOUT_MS = 2_000;
 /** If a timeout fires more than this late, this process was paused or overloaded, and the response may be waiting unread. */
 const MAX_TIMER_DELAY_MS = 1_000;
 export const MAX_CONNECTIONS = 256;
-/** Real use is about 2 per second, or a few hundred at once when this cluster publishes a new address to a large clusterset. */
+/**
+ * Limit for all clients together. Real use is about 2 per second, or a few hundred at once when a large clusterset receives a new
+ * address.
+ */
 export const MAX_PROOFS_PER_SECOND = 500;
-/** The part of these that one client address gets. Behind NAT, it can be that of many clusters. */
+/** Limit per second for one client address. It is high, because many clusters can share an address behind NAT. */
 export const MAX_PROOFS_PER_SOURCE = 100;
 
 /** `unknown`: the attempt failed for a reason in this process, and is no evidence about the path. */
@@ -44,7 +47,10 @@ interface PathClientOptions {
   readonly verifier: () => Verifier;
 }
 
-/** Opens a new connection for each attempt, because firewalls keep established connections when their rules change. */
+/**
+ * Requests the proofs of other daemons. Each attempt has a new connection, because firewalls keep established ones when their rules
+ * change.
+ */
 export class PathClient implements Disposable {
   readonly #options: PathClientOptions;
   readonly #sockets = new Set<Socket>();

@@ -10,7 +10,10 @@ export class Ring<T> extends Set<T> {
     return this.#cursor.next().value;
   }
 
-  /** Yields each item once. The next round continues where this one was left, and after a full round it starts one item later. */
+  /**
+   * Yields each item once. After an incomplete round, the next one continues at that place. After a complete one, it starts one item
+   * later.
+   */
   *round(): Generator<T> {
     for (let left = this.size; left > 0; left -= 1) yield this.next()!;
     this.next();

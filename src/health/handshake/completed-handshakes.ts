@@ -5,8 +5,8 @@ import type { Clock } from "../../runtime/clock.ts";
 /** An address and port is no longer tried after it may have seen this many connections. MySQL blocks a host after 100. */
 export const MAX_COMPLETED = 50;
 /**
- * MySQL's count never falls, so this one lasts while the address is a ready endpoint, which the check looks up at each turn. After
- * this time without a lookup, the pod is taken to be gone.
+ * The count of an address is forgotten after this long without a lookup, because its pod is then gone. The check looks up each ready
+ * endpoint at each turn, so the count of a running pod never falls, like that of MySQL.
  */
 const FORGET_MS = 600_000;
 

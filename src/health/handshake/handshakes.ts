@@ -21,7 +21,7 @@ interface Pending {
   hasTimedOut: boolean;
 }
 
-/** Handshakes that the other side's program never sees: see {@link HalfOpenSockets}. A thread of their own performs them. */
+/** Performs handshakes that the server's program never sees, in a separate thread: see {@link HalfOpenSockets}. */
 export class Handshakes implements AsyncDisposable {
   readonly #thread: Worker;
   readonly #ownPorts: readonly number[];
@@ -92,7 +92,10 @@ export class Handshakes implements AsyncDisposable {
   }
 }
 
-/** Opens an ordinary connection, for systems without {@link Handshakes}. Its program sees it, so it is only for daemons and nodes. */
+/**
+ * Opens an ordinary connection, for systems without {@link Handshakes}. The server's program sees it, so use it only for daemons and
+ * nodes.
+ */
 export const completeHandshake: Handshake = ({ host, port }, timeoutMs) =>
   new Promise((resolve) => {
     const socket = connect({ host, port });
@@ -104,7 +107,7 @@ export const completeHandshake: Handshake = ({ host, port }, timeoutMs) =>
     // After a pause of the process, timers fire before sockets are read. `setImmediate` lets a waiting response come first.
     const timer = setTimeout(() => setImmediate(finish, "timedOut"), timeoutMs);
     socket.once("connect", () => {
-      socket.resetAndDestroy(); // After a normal close, conntrack would keep an entry for two minutes on both nodes.
+      socket.resetAndDestroy(); // Close with RST. Otherwise conntrack would keep an entry for two minutes on both nodes.
       finish("accepted");
     });
     socket.on("error", ({ code }: NodeJS.ErrnoException) => finish(resultOfError(code)));

@@ -13,11 +13,14 @@ export type Result = (typeof RESULTS)[number];
 /** No handshake waits longer than this. */
 export const MAX_TIMEOUT_MS = 2_000;
 
-/** TCP repeats a SYN after a second. If the answers to both arrive together, the kernel completes the handshake. */
+/**
+ * How long a socket can safely stay open. After 1 s, TCP repeats the SYN, and if both answers arrive together, the kernel completes
+ * the handshake.
+ */
 export const BEFORE_SECOND_SYN_MS = 900;
 
 export interface HandshakeOptions {
-  /** Sends it from one of a few fixed source ports, so that it adds no flow to connection tracking, NAT and flow logs. */
+  /** Sends the handshake from one of a few fixed source ports, so that it adds no flow to connection tracking, NAT and flow logs. */
   readonly reusesPort?: boolean;
   /** Keeps the socket open for this long, also after the timeout. */
   readonly waitMs?: number;
@@ -71,5 +74,5 @@ export type ThreadRequest = readonly [
  * - `isOpen`: the handshake has timed out, and its socket still waits. A second result follows.
  */
 export type ThreadResult = readonly [id: number, result: Result, mayHaveCompleted: boolean, isOpen?: true];
-/** The first message of the thread is whether it works. All others are results. */
+/** A message from the thread. The first says whether half-open handshakes work on this system, and all others have results. */
 export type FromThread = boolean | readonly ThreadResult[];

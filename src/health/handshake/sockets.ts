@@ -22,7 +22,7 @@ const POLLHUP = 16;
 const EINPROGRESS = 115;
 
 const MAX_OPEN = 2_048;
-/** Linux delays the last packet of the handshake by 200 ms. A socket that was not watched for this long may have sent it. */
+/** A socket that was not polled for this long may have completed its handshake, because Linux delays the final ACK by only 200 ms. */
 const LATE_MS = 180;
 /** Number of handshakes that start before the open ones are looked at again. */
 const START_BATCH = 16;
@@ -134,7 +134,7 @@ export class HalfOpenSockets {
       const size = this.#setAddress(address, port);
       const hasFailed = libc.connect(fd, this.#pointerTo(this.#address), size) !== 0;
       const errno = hasFailed ? this.#ffi.getInt32(libc.__errno_location()) : EINPROGRESS;
-      // A garbage collection can overwrite errno before it is read.
+      // Also ask the socket whether it has started, because a garbage collection can overwrite errno before it is read.
       if (errno === EINPROGRESS || this.#hasStarted(fd)) {
         this.#open.push({
           id,
@@ -152,7 +152,10 @@ export class HalfOpenSockets {
     return result;
   }
 
-  /** @returns the flow; undefined if each fixed port has an open handshake with this destination, so that the kernel chooses one */
+  /**
+   * Binds a socket to a fixed source port that has no open handshake with the destination.
+   * @returns the flow; undefined if there is no such port, so that the kernel chooses another
+   */
   #bindSource(fd: number, address: readonly number[], port: number): string | undefined {
     this.#sources.push(this.#sources.shift()!);
     const flowFrom = (source: number) => `${source} ${address.join()} ${port}`;
@@ -173,7 +176,7 @@ export class HalfOpenSockets {
     return this.#address.readUInt16BE(2);
   }
 
-  /** A socket whose handshake has not started reports a hang-up without an error. */
+  /** Whether a socket has begun its handshake. One that has not reports a hang-up without an error. */
   #hasStarted(fd: number): boolean {
     this.#polled.set([fd, POLLOUT]);
     if (this.#libc.poll(this.#pointerTo(this.#polled), 1n, 0) < 0) return false;
@@ -196,7 +199,7 @@ export class HalfOpenSockets {
       const wasRepeated = result === "accepted" && this.#countSegments(each.fd) > 1;
       if (!staysOpen) this.#libc.close(each.fd);
       const wasPaused = performance.now() - each.watchedMs >= LATE_MS;
-      // A paused virtual machine also loses packets, so a timeout during a pause is no evidence.
+      // Report a timeout during a pause as `unknown`, because a paused virtual machine also loses packets.
       const reported = wasPaused && !hasEvent ? "unknown" : result;
       if (!staysOpen)
         this.#results.push([each.id, reported, wasRepeated || (wasPaused && result === "accepted")]);
@@ -217,7 +220,7 @@ export class HalfOpenSockets {
     if (errno === 0) return "accepted";
     const result = resultOfError(getSystemErrorName(-errno));
     if (result !== "refused") return result;
-    // ICMP's "port unreachable" also gives ECONNREFUSED, but only an RST counts as a received segment.
+    // Tell an RST from ICMP's "port unreachable" by the received segments: both give ECONNREFUSED, but only an RST is a segment.
     return this.#countSegments(fd) === 0 ? "rejected" : "refused";
   }
 

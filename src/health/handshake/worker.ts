@@ -2,7 +2,8 @@ import { parentPort, receiveMessageOnPort } from "node:worker_threads";
 import type { FromThread, ThreadRequest } from "./result.ts";
 import { HalfOpenSockets } from "./sockets.ts";
 
-// The thread of the handshakes. A socket must be closed within 200 ms of its response, and the main thread can stall for longer.
+// Performs the handshakes in a separate thread, because a socket must be closed within 200 ms of its response, and the main thread can
+// stall for longer.
 
 /** While sockets are open, new requests and timeouts are noticed within this time. */
 const POLL_MS = 20;

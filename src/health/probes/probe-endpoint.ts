@@ -68,7 +68,7 @@ function probeHttp({ address, port, authority, rules }: Probe, signal: AbortSign
       socket.destroy();
     });
     get.on("error", (error) => resolve(resultOf(error)));
-    get.once("close", () => resolve(false)); // Open probes are limited, so each one must end.
+    get.once("close", () => resolve(false)); // End the probe in every case, because open probes are limited.
     get.end();
   });
 }
