@@ -102,6 +102,14 @@ export interface PodCount {
   readonly total: number;
 }
 
+/** The ports of a load balancer or of node ports, by the pods behind them. */
+export interface BackingPorts {
+  /** The ports that a pod has, without terminating pods. */
+  readonly present: readonly EndpointPort[];
+  /** The ports that a pod serves. */
+  readonly serving: readonly EndpointPort[];
+}
+
 /** Version of a cluster's log of exports. Versions are compared by `epoch` (generation), then by `seq` (sequence number). */
 export interface Version {
   readonly epoch: bigint;
@@ -125,6 +133,8 @@ export interface ServiceExportState {
   readonly refused?: RefusedEndpoints;
   /** The pods behind the endpoints. Present only if the endpoints are load balancers or nodes of another network. */
   readonly backingPods?: PodCount;
+  /** Present if these pods differ in their ports, or lack one. Only reports use it, and it is not stored. */
+  readonly backingPorts?: BackingPorts;
 }
 
 export interface RefusedEndpoints {

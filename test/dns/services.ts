@@ -85,7 +85,14 @@ function tieredFailover(sketches: readonly ClusterSketch[]): Failover {
     }));
   const active = { kind: "tier", index: 0, title: "" } as const;
   const routes = (["IPv4", "IPv6"] as const).map((family) => ({ family, ports: [], tiers, active }));
-  return { source: { kind: "default" }, rules: DEFAULT_RULES, passedOver: [], routes, keepsOwn: false };
+  return {
+    source: { kind: "default" },
+    rules: DEFAULT_RULES,
+    passedOver: [],
+    routes,
+    importer: parseClusterId("east"),
+    keepsOwn: false,
+  };
 }
 
 function importedService(

@@ -1,6 +1,7 @@
 /** Where clients go, read from the planned slices and DNS names instead of from the reports. */
+import { headlessAnswers } from "../../src/dns/table/headless-answers.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
-import type { ClusterId } from "../../src/model/names.ts";
+import { type ClusterId, parseClusterId } from "../../src/model/names.ts";
 import { type IpFamily, isDraining } from "../../src/model/record.ts";
 import { type PlannedEndpoint, planSlices, type SlicePlan } from "../../src/resolve/outputs/plan-slices.ts";
 import { isNodeLocal } from "../../src/resolve/selection/node-local.ts";
@@ -27,11 +28,26 @@ function listTargets(imported: ImportedService): readonly (readonly ClusterId[])
       clusters.flatMap(({ cluster, endpoints }) =>
         endpoints.flatMap(({ listed }) => (listed ? cluster : [])),
       ),
+      ...listSrvTargets(imported),
     ];
   const plans = planReachable(imported);
   return ipFamilies.flatMap((family) =>
     ports.map(({ name }) => findTargets(plans, family, name, imported.nodeZones)),
   );
+}
+
+/** The clusters in the best SRV records of each port. A target is called `HOST.CLUSTER.NAME`. */
+function listSrvTargets(imported: ImportedService): readonly (readonly ClusterId[])[] {
+  const { names } = headlessAnswers(imported, "name", { maxAddresses: 1_000 });
+  return names
+    .filter(({ name }) => name.startsWith("_"))
+    .flatMap(({ sets }) => sets.filter((set) => set.kind === "srv"))
+    .map(({ tiers }) =>
+      tiers
+        .flat()
+        .filter(({ rank }) => !rank?.priority)
+        .map(({ name }) => parseClusterId(name.split(".").slice(1, -1).join("."))),
+    );
 }
 
 export function planReachable(imported: ImportedService): readonly SlicePlan[] {

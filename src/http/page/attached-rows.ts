@@ -1,4 +1,5 @@
 import { nameOf } from "../../model/names.ts";
+import { PROBLEMS } from "../../model/problems.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
 import { listText } from "../../text/printable.ts";
 
@@ -9,6 +10,7 @@ type AttachedState =
   | "cutOff"
   | "notAttached"
   | "partlyAttached"
+  | "nothing"
   | "further"
   | "shared"
   | "nearest";
@@ -26,7 +28,8 @@ export function attachedState(
     return shares.length === 0 ? "unavailable" : "failing";
   if (!attached) return "notAttached";
   if (shares.some(({ cluster }) => broken.has(cluster))) return "cutOff";
-  if (problems.length > 0) return "partlyAttached";
+  if (problems.some(({ reason }) => reason === "PortUnavailable")) return "nothing";
+  if (problems.some(({ reason }) => PROBLEMS[reason].severity !== "info")) return "partlyAttached";
   const prefersOwnPods = keepsOwnPods && mode !== "all-pods";
   if (!prefersOwnPods || shares.every(({ cluster }) => cluster === self)) return "nearest";
   return shares.some(({ cluster }) => cluster === self) ? "shared" : "further";

@@ -9,6 +9,7 @@ import { splitText } from "../traffic/shares.ts";
 import { atEnd, type Present } from "./assumed-inputs.ts";
 import { type Consequence, compare, momentOf } from "./consequence.ts";
 import { loadOf } from "./load.ts";
+import { findPortChanges } from "./port-changes.ts";
 
 /** A service directly after a change, and at the end of all holds, expiries and failbacks. */
 export interface Outcome {
@@ -60,11 +61,20 @@ export function attachedOutcomeOf(
  * @param unchanged the outcome without the change
  */
 export function compareOutcomes(unchanged: Outcome, outcome: Outcome, withUsage = false): Consequence {
-  const consequence = compareTraffic(unchanged, outcome, withUsage);
+  const consequence = withPorts(compareTraffic(unchanged, outcome, withUsage), unchanged.first!, outcome);
   if (outcome.unexpired === undefined || consequence.kind === "same") return consequence;
   // The load can make a command refuse, so it must not include an expiry that the change does not cause.
   const usage = { before: momentOf(unchanged.first).uses, after: momentOf(outcome.unexpired).uses };
   return { ...consequence, load: loadOf([usage]), ...(withUsage && { usage }) };
+}
+
+/** Adds the ports that fare worse than the service as a whole. */
+function withPorts(consequence: Consequence, before: ImportedService, { last, dead }: Outcome): Consequence {
+  if (last === undefined || consequence.kind === "nothing") return consequence;
+  const ports = findPortChanges(before, last, dead).filter(
+    ({ kind }) => kind === "nothing" || consequence.kind !== "lastResort",
+  );
+  return ports.length === 0 ? consequence : { ...consequence, ports };
 }
 
 function compareTraffic(unchanged: Outcome, { first, last, dead }: Outcome, withUsage = false): Consequence {

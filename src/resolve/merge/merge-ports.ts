@@ -1,4 +1,4 @@
-import type { EndpointPort, Port, Protocol, ServiceRecord } from "../../model/record.ts";
+import type { BackingPorts, EndpointPort, Port, Protocol, ServiceRecord } from "../../model/record.ts";
 import type { Exporter } from "./precedence.ts";
 
 /** An exported port that is not part of the imported service. */
@@ -61,7 +61,7 @@ function numberKey(protocol: Protocol, port: number): string {
 }
 
 /** Converts the ports of one cluster's endpoints to those of the imported service. */
-type PortMapper = (ports: readonly EndpointPort[]) => readonly EndpointPort[];
+export type PortMapper = (ports: readonly EndpointPort[]) => readonly EndpointPort[];
 
 /**
  * Returns a function that renames endpoint ports to the port names of the merged service, because kube-proxy matches endpoint
@@ -80,6 +80,10 @@ export function portMapper(record: ServiceRecord, merged: readonly Port[]): Port
     const mapped = renamePorts(ports, newNames);
     return byContent.getOrInsert(portsKey(mapped), mapped);
   });
+}
+
+export function mapBackingPorts({ present, serving }: BackingPorts, mapPorts: PortMapper): BackingPorts {
+  return { present: mapPorts(present), serving: mapPorts(serving) };
 }
 
 function renamePorts(

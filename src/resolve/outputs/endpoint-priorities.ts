@@ -6,6 +6,7 @@ import { PRIORITY_USES, type PriorityUse } from "../../model/network/xds.ts";
 import { type Endpoint, type IpFamily, isDraining, type Port } from "../../model/record.ts";
 import { type ClusterPlan, countReady, type Plan, standbyRoles } from "../selection/plan.ts";
 import { plansOf } from "../selection/plans-of.ts";
+import { viewOfPort } from "./port-views.ts";
 import { pickSome } from "./weighted-sample.ts";
 
 /** Endpoints that a client uses only if it can reach no endpoint of an earlier priority. */
@@ -97,8 +98,9 @@ function sampleClusters(
 /** Smaller fractions are rounding errors. */
 const EPSILON = 1e-9;
 
-/** A headless service has the endpoints to which its name resolves, in the first IP family that has any. */
-function listNamed({ clusters, ipFamilies }: ImportedService, port: Port): readonly UsedEndpoint[] {
+/** A headless service has the endpoints that are selected for the port, in the first IP family that has any. */
+function listNamed(imported: ImportedService, port: Port): readonly UsedEndpoint[] {
+  const { clusters, ipFamilies } = viewOfPort(imported, port.name);
   const named = clusters.flatMap((exporter) =>
     exporter.endpoints.flatMap((each) =>
       each.listed ? toUsed(exporter, each, port, "chosen", undefined) : [],

@@ -43,7 +43,7 @@ export function standbyWarning(imported: ImportedService, members: readonly Clus
   if (clusters.length < 2 && absent.length === 0) return undefined;
   const routes = routesOf(imported);
   // The name of a headless service needs only one IP family.
-  if (imported.type === "Headless" && !routes.every(dependsOnOneCluster)) return undefined;
+  if (routes.some((route) => route.ports.length === 0 && !dependsOnOneCluster(route))) return undefined;
   for (const route of routes.filter(dependsOnOneCluster)) {
     const causes = imported.isRollingOut ? absent : [...listUnusable(imported, route), ...absent];
     const ports =

@@ -2,6 +2,7 @@ import { withoutDuplicates } from "../../model/duplicate-endpoints.ts";
 import { Translations } from "../../model/network/translation.ts";
 import { countPods, isPresent, isWorking } from "../../model/pods.ts";
 import {
+  type BackingPorts,
   type Conditions,
   type Endpoint,
   type ExternalAddresses,
@@ -54,7 +55,27 @@ export function withExternalEndpoints(
   const endpoints = externalAddresses.addresses.map(
     (address): Endpoint => ({ ...address, ...conditions, ports }),
   );
-  return { ...reachable, endpoints, backingPods: countBackingPods(pods) };
+  const backingPorts = findBackingPorts(pods, externalAddresses);
+  return {
+    ...reachable,
+    endpoints,
+    backingPods: countBackingPods(pods),
+    ...(backingPorts && { backingPorts }),
+  };
+}
+
+/** @returns undefined if all pods have all ports */
+function findBackingPorts(pods: readonly Endpoint[], { ports }: ExternalAddresses): BackingPorts | undefined {
+  if (pods.every((pod) => pod.ports.length >= ports.length)) return undefined;
+  const portsOf = (some: readonly Endpoint[]) => {
+    const lists = new Set(some.map((pod) => pod.ports));
+    const names = new Set([...lists].flat().map(({ name }) => name));
+    return ports.filter(({ name }) => names.has(name));
+  };
+  return {
+    present: portsOf(pods.filter(isPresent)),
+    serving: portsOf(pods.filter((pod) => pod.ready || isDraining(pod))),
+  };
 }
 
 /** Removes the IP families that have no external address. A ClusterSet IP of such a family would have no endpoints. */

@@ -6,7 +6,7 @@ import { compareRegions, regionOf } from "../../model/location.ts";
 import { isReachable } from "../../model/member.ts";
 import { isEndpointAddress } from "../../model/network/address.ts";
 import type { EndpointPort, Port, RefusedEndpoints, ServiceExportState } from "../../model/record.ts";
-import { portMapper } from "../merge/merge-ports.ts";
+import { mapBackingPorts, type PortMapper, portMapper } from "../merge/merge-ports.ts";
 import { type ClusterFacts, effectivePeerState } from "./cluster-facts.ts";
 import { failuresOf } from "./endpoint-failures.ts";
 import { nearnessOf } from "./locality.ts";
@@ -27,13 +27,14 @@ export function importCluster(
   ports: readonly Port[],
   checks: Checks,
 ): ImportedCluster {
+  const mapPorts = portMapper(state.record, ports);
   const { endpoints, refused } = importEndpoints(
     state,
-    ports,
+    mapPorts,
     checks,
     effectivePeerState(facts) === "unreachable",
   );
-  const { cluster, record, version, countsFromMs, backingPods } = state;
+  const { cluster, record, version, countsFromMs, backingPods, backingPorts } = state;
   const { restoredVerdict } = facts;
   return {
     cluster,
@@ -51,17 +52,17 @@ export function importCluster(
     endpoints,
     ...(refused && { refused }),
     ...(backingPods && { backingPods }),
+    ...(backingPorts && { backingPorts: mapBackingPorts(backingPorts, mapPorts) }),
   };
 }
 
 /** Omits endpoints that the API server would refuse: one invalid endpoint makes the write of the whole EndpointSlice fail. */
 function importEndpoints(
   state: ServiceExportState,
-  merged: readonly Port[],
+  mapPorts: PortMapper,
   { findingsOf, isCovered }: Checks,
   isUnreachable: boolean,
 ): { readonly endpoints: readonly ImportedEndpoint[]; readonly refused: RefusedEndpoints | undefined } {
-  const mapPorts = portMapper(state.record, merged);
   const lists = new Set<readonly EndpointPort[]>();
   const endpoints: ImportedEndpoint[] = [];
   let { refused } = state;

@@ -10,15 +10,20 @@ import { planTraffic } from "./plan-traffic.ts";
  * references to endpoints would take more memory than the packed endpoints themselves.
  */
 export function plansOf(imported: ImportedService): readonly Plan[] {
-  const { clusters, failover, type, ipFamilies } = imported;
-  const candidates = clusters.map((exporter): Candidate => {
-    const { eligibility = { kind: "serving" }, weight = DEFAULT_WEIGHT } = exporter;
-    const policyTier = failover === undefined ? ONE_TIER : exporter.policyTier;
-    return { imported: exporter, eligibility, policyTier, weight };
-  });
+  const { failover, type, ipFamilies } = imported;
+  const candidates = candidatesOf(imported);
   const rules = failover?.rules ?? NO_POLICY.rules;
   const usesAddresses = type === "Headless";
   return planTraffic(candidates, { rules, usesAddresses, isNodeLocal: isNodeLocal(imported) }).filter(
     ({ family }) => usesAddresses || ipFamilies.includes(family),
   );
+}
+
+/** The clusters of a resolved service, as its plans have received them. */
+export function candidatesOf({ clusters, failover }: ImportedService): readonly Candidate[] {
+  return clusters.map((exporter) => {
+    const { eligibility = { kind: "serving" }, weight = DEFAULT_WEIGHT } = exporter;
+    const policyTier = failover === undefined ? ONE_TIER : exporter.policyTier;
+    return { imported: exporter, eligibility, policyTier, weight };
+  });
 }

@@ -39,6 +39,7 @@ const FAILOVER: Omit<Failover, "routes"> = {
   source: { kind: "policy", name: "cart" },
   rules: DEFAULT_RULES,
   passedOver: [],
+  importer: EAST,
   keepsOwn: false,
 };
 

@@ -99,6 +99,9 @@ function consequences({ services, reduced: fewer = [], attached = [], clientClus
     .map((each) => ({ ...each, because: `is now served by ${(each.byPort ?? each).before}` }));
   const nothing = [...lost, ...lacking("nothing")];
   const lastResort = [...all.filter((each) => each.kind === "lastResort"), ...lacking("lastResort")];
+  const lostPorts = (forecast.ports ?? [])
+    .filter((each) => each.kind === "nothing")
+    .map((each) => ({ ...each, service: each.import ? `Service ${each.service}` : each.service }));
   const moved = all.filter((each) => each.kind === "moved").map((each) => ({ ...each, ...each.byPort }));
   const reduced = all.filter((each) => each.kind === "reduced");
   const listed = imports.length + already.filter(({ isAttached }) => !isAttached).length;
@@ -111,6 +114,12 @@ function consequences({ services, reduced: fewer = [], attached = [], clientClus
     serviceList("critical", "would have no endpoints", nothing, ({ because }) => shortenTimes(because)),
     serviceList("warning", "would have only a last resort", lastResort, ({ because }) =>
       shortenTimes(because),
+    ),
+    serviceList(
+      "warning",
+      "would lose a port",
+      lostPorts,
+      ({ ports, clusters }) => `has ${ports.join(", ")} only in ${clusters.join(", ")}`,
     ),
     serviceList(
       "info",
