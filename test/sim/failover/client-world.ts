@@ -15,10 +15,13 @@ import { ipv6Twin } from "./cluster.ts";
 import { NODES, nodeOf } from "./dead-nodes.ts";
 import { SERVICE_ENTRIES } from "./judge/clients.ts";
 import { checkClients } from "./judge-scene.ts";
+import { checkPorts } from "./port-reports.ts";
 import { CART, CLUSTERS, DB, EAST, OTHERS, Scene, SECOND_MS, SERVICES } from "./scene.ts";
 import { PROBE, randomMemberPolicy } from "./settings.ts";
 
-export const CLIENT_STEPS = 12;
+export const CLIENT_STEPS = 18;
+/** After this many steps, the other clusters get two kinds of pods, which differ in their ports. */
+const STEPS_WITH_EQUAL_PODS = 12;
 const HTTPS = { name: "https", protocol: "TCP", port: 443 } as const;
 const TARGET_PORT_OFFSET = 8_000;
 const POD_COUNTS = [0, 1, 1, 2, 2, 3, 3, 5, 10];
@@ -29,6 +32,8 @@ interface Setup {
   readonly isDualStack: boolean;
   readonly loadBalancer: readonly string[];
   readonly outside: string | undefined;
+  /** The ports of each kind of pod. Absent: all pods have all ports. */
+  readonly kinds?: readonly (readonly Port[])[];
 }
 
 /**
@@ -41,6 +46,7 @@ export class ClientWorld implements AsyncDisposable {
   readonly #pauseRandom: Random;
   readonly #scene: Scene;
   readonly #setups = new Map<string, Setup>();
+  #stepCount = 0;
 
   constructor(seed: string, dataPlane?: DataPlane) {
     this.#random = seededRandom(seed);
@@ -96,12 +102,18 @@ export class ClientWorld implements AsyncDisposable {
       () => this.#changePolicy(),
       () => (random() < 0.5 ? this.#restart() : this.#changePolicy()),
     ];
+    this.#stepCount += 1;
+    if (this.#stepCount === STEPS_WITH_EQUAL_PODS + 1) this.#splitPods();
+    const arePodsSplit = this.#stepCount > STEPS_WITH_EQUAL_PODS;
+    if (arePodsSplit) this.#scene.steps.push(this.#failPort());
     for (let count = pick(random, [1, 1, 2]); count > 0; count -= 1)
       this.#scene.steps.push(await pick(random, changes)());
     if (this.#pauseRandom() < (this.#scene.isPaused ? 0.3 : 0.07))
       this.#scene.steps.push(this.#togglePause());
-    await this.#scene.passTime(pick(random, [3, 3, 7, 7, 40, 40, 310, 1_000]) * SECOND_MS);
-    await checkClients(this.#scene);
+    const passedMs = pick(random, [3, 3, 7, 7, 40, 40, 310, 1_000]) * SECOND_MS;
+    await this.#scene.passTime(passedMs);
+    const outputs = await checkClients(this.#scene);
+    if (arePodsSplit) await checkPorts(this.#scene, outputs, passedMs, pick(random, OTHERS));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -133,15 +145,27 @@ export class ClientWorld implements AsyncDisposable {
     return this.#setups.get(`${service} ${cluster}`)!;
   }
 
+  #splitPods(): void {
+    for (const service of SERVICES)
+      for (const cluster of OTHERS) {
+        const kinds = [[HTTP], pick(this.#random, [[HTTPS], [HTTP, HTTPS]])];
+        const setup = { ...this.#setupOf(service, cluster), ports: [HTTP, HTTPS], kinds };
+        this.#setups.set(`${service} ${cluster}`, setup);
+        this.#scene.steps.push(this.#scale(service, cluster));
+      }
+  }
+
   // The following methods make random changes. Each returns a description of its change.
 
   #scale(service: ServiceName, cluster: ClusterId): string {
     const setup = this.#setupOf(service, cluster);
-    const ports = setup.ports.map((port) => ({ ...port, port: port.port + TARGET_PORT_OFFSET }));
+    const kinds = (setup.kinds ?? [setup.ports]).map((ports) =>
+      ports.map((port) => ({ ...port, port: port.port + TARGET_PORT_OFFSET })),
+    );
     const prefix = `10.${CLUSTERS.indexOf(cluster) + 1}.${SERVICES.indexOf(service)}`;
     const pods = Array.from({ length: pick(this.#random, POD_COUNTS) }, (_, at) => {
       const address = `${prefix}.${at + 1}`;
-      return makeEndpoint(address, { ports, node: nodeOf(address) });
+      return makeEndpoint(address, { ports: kinds[at % kinds.length]!, node: nodeOf(address) });
     });
     this.#setPods(service, cluster, pods);
     return `${cluster} has ${pods.length} pods of ${service}: ${JSON.stringify(setup)}`;
@@ -157,6 +181,23 @@ export class ClientWorld implements AsyncDisposable {
     this.#setPods(service, cluster, pods);
     const failed = pods.filter(({ ready }) => !ready).map(({ address }) => address);
     return `${terminating ? "terminating" : "unready"} pods of ${service} in ${cluster}: ${failed.join(", ") || "none"}`;
+  }
+
+  /** Changes all pods of the second kind in some of the other clusters. */
+  #failPort(): string {
+    const random = this.#random;
+    const service = pick(random, SERVICES);
+    const clusters = OTHERS.filter(() => random() < 0.7);
+    const state = pick(random, ["unready", "unready", "deleted", "ready"] as const);
+    const ready = state === "ready";
+    for (const cluster of clusters) {
+      const pods = this.#scene.endpointsOf(service, cluster).flatMap((pod) => {
+        if (!pod.ports.some(({ name }) => name === HTTPS.name)) return pod;
+        return state === "deleted" ? [] : { ...pod, ready, serving: ready, terminating: false };
+      });
+      this.#setPods(service, cluster, pods);
+    }
+    return `the pods of ${service} with port https are ${state} in: ${clusters.join(", ") || "no cluster"}`;
   }
 
   #setPods(service: ServiceName, cluster: ClusterId, pods: readonly Endpoint[]): void {

@@ -2,6 +2,7 @@ import type { ClusterId, ServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import { OUTSIDE_ANNOTATION } from "../../../src/model/well-known-labels.ts";
 import { ipv6Twin } from "./cluster.ts";
+import type { Outputs } from "./judge/clients.ts";
 import { judge, type Violation } from "./judge/judge.ts";
 import { maxLeftOut } from "./judge/policy.ts";
 import type { Export, Fault, FaultKind, Pod, Truth } from "./judge/truth.ts";
@@ -19,8 +20,11 @@ export class JudgeError extends Error {
   }
 }
 
-/** @throws JudgeError if the judge finds that a client of the scene is not served as promised */
-export async function checkClients(scene: Scene): Promise<void> {
+/**
+ * @returns what the judge has read
+ * @throws JudgeError if the judge finds that a client of the scene is not served as promised
+ */
+export async function checkClients(scene: Scene): Promise<Outputs> {
   if (scene.cluster.failure !== undefined) throw scene.cluster.failure;
   const outputs = await scene.readOutputs();
   const violations = SERVICES.flatMap((service) => judge(truthOf(scene, service), outputs));
@@ -33,10 +37,11 @@ export async function checkClients(scene: Scene): Promise<void> {
       imported,
       kubernetes.controllers!.attached.reports(),
     );
+  return outputs;
 }
 
 /** Describes a service of the scene for the judge, from the changes that were made, without a look at the daemon. */
-function truthOf(scene: Scene, service: ServiceName): Truth {
+export function truthOf(scene: Scene, service: ServiceName): Truth {
   return {
     service,
     isHeadless: scene.exportOf(service, EAST)?.record.type === "Headless",

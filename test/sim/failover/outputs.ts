@@ -50,10 +50,11 @@ export class OutputReader {
       xds,
       problems: [
         ...services.flatMap((imported) => importProblems({ imported })),
-        ...daemon.warnings.map(({ reason, object }) => ({
+        ...daemon.warnings.map(({ reason, object, message }) => ({
           severity: kindOf(reason).severity,
           code: reason,
           object,
+          message,
         })),
       ],
     };

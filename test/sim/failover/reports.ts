@@ -27,7 +27,7 @@ export function checkReports(
       const read = sharesOf(truth, client, family);
       if (read.length === 0) continue;
       const isFor = ({ ports, family: of = family }: { ports: readonly string[]; family?: string }) =>
-        of === family && (truth.isHeadless || ports.includes(client.port.name));
+        of === family && (truth.isHeadless ? ports.length === 0 : ports.includes(client.port.name));
       const at = (split: Split) => textsOf(split.byPort?.find(isFor)?.shares ?? split.shares);
       const who = `${truth.service}, ${client.kind} (${client.detail}), port ${client.port.name}`;
       if (client.attached !== undefined) {

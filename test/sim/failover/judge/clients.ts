@@ -6,7 +6,7 @@ import { AnySchema, ClusterLoadAssignmentSchema } from "../../../../src/wire/gen
 import { addressesIn, decode } from "../../../dns/decode.ts";
 import { query } from "../../../dns/wire.ts";
 import { type Backend, MODELS } from "./data-planes.ts";
-import type { Truth } from "./truth.ts";
+import type { Export, Truth } from "./truth.ts";
 
 const OUTSIDE_ZONE = "global.example.com";
 export const SERVICE_ENTRIES = "serviceentries.networking.istio.io";
@@ -19,7 +19,12 @@ export interface Outputs {
   readonly ask: (zone: "clusterset" | "outside", packet: Uint8Array) => Uint8Array;
   /** The encoded ClusterLoadAssignment of each xDS target. */
   readonly xds: ReadonlyMap<string, Uint8Array>;
-  readonly problems: readonly { readonly severity: string; readonly code: string; readonly object: string }[];
+  readonly problems: readonly {
+    readonly severity: string;
+    readonly code: string;
+    readonly object: string;
+    readonly message: string;
+  }[];
 }
 
 export interface Destination {
@@ -64,7 +69,10 @@ export function listClients(truth: Truth, outputs: Outputs): readonly Client[] {
   const readers = truth.isHeadless ? [byHeadlessName, bySrv] : [byClusterSetIp, byAttachedServices, byIstio];
   return portsOf(truth).flatMap((port) => {
     const request = { truth, outputs, port, families, host: `${shortName(truth)}.svc.clusterset.local` };
-    return [...readers, byXds, byOutsideName].flatMap((read) => read(request));
+    const all = [...readers, byXds, byOutsideName];
+    // Address records have no port, so they are judged only for the ports that all pods have.
+    const isPartial = truth.isHeadless && !isInAllPods(truth, port);
+    return (isPartial ? [bySrv, byXds] : all).flatMap((read) => read(request));
   });
 }
 
@@ -77,13 +85,20 @@ interface Request {
   readonly host: string;
 }
 
-/** The addresses of a headless name are chosen without regard to ports, so only the ports that all its pods have are judged. */
+/** For a headless service, it leaves out a port that a pod has although its cluster does not export it. */
 function portsOf({ exports, isHeadless }: Truth): readonly Port[] {
   const all = new Map(exports.flatMap(({ ports }) => ports).map((port) => [port.name, port]));
-  // A pod has a port only while its cluster exports that port.
-  const lists = exports.flatMap(({ pods, ports }) => pods.flatMap((pod) => [pod.ports, ports]));
-  const isEverywhere = ({ name }: Port) => lists.every((ports) => ports.some((each) => each.name === name));
-  return [...all.values()].filter((port) => !isHeadless || isEverywhere(port));
+  const isExported = (port: Port) =>
+    exports.every((of) => hasPort(of, port) || !of.pods.some((pod) => hasPort(pod, port)));
+  return [...all.values()].filter((port) => !isHeadless || isExported(port));
+}
+
+function isInAllPods({ exports }: Truth, port: Port): boolean {
+  return exports.every(({ pods }) => pods.every((pod) => hasPort(pod, port)));
+}
+
+export function hasPort({ ports }: { readonly ports: readonly Port[] }, { name }: Port): boolean {
+  return ports.some((each) => each.name === name);
 }
 
 function byClusterSetIp({ truth, outputs, port, host }: Request): readonly Client[] {
@@ -244,6 +259,9 @@ function byXds({ outputs, port, families, host }: Request): readonly Client[] {
 /** A dual-stack client may use any address of the two answers, for any port. */
 function byOutsideName({ truth, outputs, port }: Request): readonly Client[] {
   if (truth.exports.every(({ outside }) => outside === undefined)) return [];
+  // The name leaves out clusters that lack a port, but not single pods.
+  const hasAllPorts = (of: Export) => of.pods.every((pod) => of.ports.every((each) => hasPort(pod, each)));
+  if (!truth.exports.every(hasAllPorts)) return [];
   const destinations = lookUp(outputs, "outside", `${shortName(truth)}.${OUTSIDE_ZONE}`).map((address) => ({
     address,
   }));

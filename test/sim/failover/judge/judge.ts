@@ -18,6 +18,8 @@ export const RULES = {
   outage: "a service without any endpoint is reported as critical",
   quiet: "no problem is critical while all clients work",
   paused: "during a pause, no working pod of a cluster in use is left out",
+  portReported: "a port that leads nowhere is named: in a warning if pods have it, and otherwise as info",
+  portForecast: "a forecast names a port that depends on one cluster, and no other",
   shares: "Istio and xDS give each cluster the same share",
 } as const;
 export type Rule = keyof typeof RULES;
@@ -31,7 +33,7 @@ export interface Violation {
 const MAX_SHARE_DIFFERENCE = 0.02;
 
 /** A client, with the truth about the addresses that it could use. */
-interface Case {
+export interface Case {
   readonly truth: Truth;
   readonly client: Client;
   /** The targets that the policy and the annotations allow, and that have the client's port. */
@@ -89,7 +91,7 @@ export function judge(truth: Truth, outputs: Outputs): readonly Violation[] {
   return found;
 }
 
-function caseOf(truth: Truth, client: Client): Case {
+export function caseOf(truth: Truth, client: Client): Case {
   const targets = truth.exports.flatMap((of) => listTargets(truth, client, of));
   const used: Target[] = [];
   const unknown: string[] = [];
@@ -130,7 +132,7 @@ function findUnexcused(each: Case): readonly Target[] {
         isPeer(other) &&
         of.pods[at]!.state === "ready" &&
         other.outcome !== "nodeDown" &&
-        (truth.isHeadless || other.port !== undefined),
+        other.port !== undefined,
     );
     const countFailed = (some: readonly Target[]) =>
       some.filter(({ outcome }) => outcome === "endpointFailed").length;
@@ -287,8 +289,10 @@ function findFalseAlarms(
     unknown.length === 0 &&
     used.every(({ outcome, port }) => outcome === "works" && port !== undefined);
   if (!cases.every(isFine)) return [];
+  const isJudged = (code: string) =>
+    !code.startsWith("Outside") || cases.some(({ client }) => client.kind === "outside");
   return problems.flatMap(({ severity, code, object }) =>
-    severity === "critical" && object === service ? code : [],
+    severity === "critical" && object === service && isJudged(code) ? code : [],
   );
 }
 
