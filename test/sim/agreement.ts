@@ -11,8 +11,8 @@ const QUIET_MS = 5_000;
 const QUIET_FRAMES_PER_PEER = 4;
 
 /**
- * Asserts that these clusters are connected, directly or through relays, and have the current exports of each other. In a mesh,
- * each pair that can connect must have a session.
+ * Asserts that these clusters are connected, directly or through relays, and have the current exports of each other. In a mesh
+ * and in a star, each joined pair that can connect must have a session. Teams must have nothing of each other.
  * @param isBeaconRare whether beacons are rare. A restarted cluster may then still have the state `unknown` for clusters that
  *   are not its neighbours, because it has not received their beacons yet.
  */
@@ -21,6 +21,7 @@ export function assertAgreement(
   clusters: readonly SimCluster[],
   isBeaconRare = false,
 ): void {
+  const needsSessions = simulation.isMesh || (simulation.isStar && !isStarWithOlderVersion(simulation));
   for (const cluster of clusters) {
     const { core, store } = cluster;
     assert.ok(core && store, `${cluster.name} is not running`);
@@ -33,17 +34,21 @@ export function assertAgreement(
     const members = new Map(core.members().map((member) => [member.cluster, member]));
     for (const other of clusters) {
       const member = members.get(other.cluster);
+      if (!cluster.isJoinedWith(other.cluster)) {
+        assert.ok(!member && !store.logOf(other.cluster), `${cluster.name} has accepted ${other.name}`);
+        continue;
+      }
       assert.ok(member, `${cluster.name} has no member ${other.name}`);
       const { self, verdict, cause, refusals } = member;
       const message = `${cluster.name} has a wrong state for ${other.name}: ${cause}, refusals ${JSON.stringify([...refusals])}`;
       const canConnect = cluster.isReachable || other.isReachable;
       const isFar = verdict === "relayed" || (isBeaconRare && verdict === "unknown");
-      if (!self && (simulation.isMesh || !isFar))
+      if (!self && (needsSessions || !isFar))
         assert.equal(verdict, canConnect ? "connected" : "relayed", message);
       const exportsMessage = `${cluster.name} does not have the current exports of ${other.name}`;
       assert.equal(
         exportsOf(store, other.cluster),
-        expectedExports(other, clusters[0]!.store!),
+        expectedExports(other, clusters.find((each) => each.isJoinedWith(other.cluster))!.store!),
         exportsMessage,
       );
     }
@@ -80,6 +85,7 @@ export function assertNoRootMismatch(clusters: readonly SimCluster[]): void {
 
 /** Asserts that the clusters send almost no frames except heartbeats and beacons. Call it after they have converged. */
 export function assertQuiet(simulation: Simulation): void {
+  if (isStarWithOlderVersion(simulation)) return;
   const before = simulation.clusters.map(framesSent);
   simulation.advance(QUIET_MS);
   for (const [index, cluster] of simulation.clusters.entries()) {
@@ -87,6 +93,11 @@ export function assertQuiet(simulation: Simulation): void {
     const limit = QUIET_FRAMES_PER_PEER * simulation.clusters.length;
     assert.ok(sent <= limit, `${cluster.name} sent ${sent} non-periodic frames while idle`);
   }
+}
+
+/** Up to 0.8.0, a team keeps requesting the heads of the other teams, and a centre closes the sessions that it has dialed. */
+function isStarWithOlderVersion({ isStar, clusters }: Simulation): boolean {
+  return isStar && clusters.some(({ isOlder }) => isOlder);
 }
 
 /** Number of frames that a cluster has sent, without the periodic ones. */

@@ -15,8 +15,11 @@ const DETECTED_WITHIN_MS = {
   outboundOnly: 7_500,
   overlay: 5_000,
   hubs: 6_500,
+  /** For the teams. The centres are hubs. */
+  star: 5_000,
 };
 type Shape = keyof typeof DETECTED_WITHIN_MS;
+const OTHER_SHAPES = (Object.keys(DETECTED_WITHIN_MS) as Shape[]).filter((shape) => shape !== "star");
 
 const STALL_MS = 700;
 const PAUSE_MS = 3_000;
@@ -44,17 +47,25 @@ interface Trial {
 export function checkDetection(
   seed: number,
   programOf: (name: string) => Program = () => THIS_PROGRAM,
+  centreCount = 0,
 ): void {
   const random = seededRandom(`${seed} detection`);
-  const trial = startTrial(seed, random, programOf);
+  const trial = startTrial(seed, random, programOf, centreCount);
   if (random() < 0.5) checkTolerated(trial, random);
   else checkDetected(trial, random);
 }
 
-function startTrial(seed: number, random: Random, programOf: (name: string) => Program): Trial {
-  const shape = pick(random, Object.keys(DETECTED_WITHIN_MS) as Shape[]);
-  const names = clusterNames(countOf(shape, random));
-  const [target, observer] = randomSample(random, names, 2) as [string, string];
+function startTrial(
+  seed: number,
+  random: Random,
+  programOf: (name: string) => Program,
+  centreCount: number,
+): Trial {
+  const shape = centreCount > 0 ? "star" : pick(random, OTHER_SHAPES);
+  const names = clusterNames(countOf(shape, random) + centreCount);
+  const [chosen, observer] = randomSample(random, names, 2) as [string, string];
+  const centres = names.slice(0, centreCount);
+  const target = shape === "star" && random() < 0.5 ? pick(random, centres) : chosen;
   const set = startIdleSet(names.length, {
     seed: `${seed} detection`,
     path: { latencyMs: between(random, 1, 50) },
@@ -63,6 +74,7 @@ function startTrial(seed: number, random: Random, programOf: (name: string) => P
     programOf,
     ...(shape === "overlay" && { limits: SMALL_OVERLAY, isSettled: false }),
     ...(shape === "hubs" && { hubs: names.slice(0, between(random, 2, 3)), isSettled: false }),
+    ...(shape === "star" && { centres, isSettled: false }),
   });
   if (shape === "cutLink") {
     for (const a of hostsOf(set, target))
@@ -99,7 +111,9 @@ function checkTolerated({ shape, set, isCurrent }: Trial, random: Random): void 
 
 function checkDetected(trial: Trial, random: Random): void {
   const { shape, set, target } = trial;
-  const observers = set.clusters.filter(({ cluster }) => cluster !== target).map(({ name }) => name);
+  const observers = set.clusters
+    .filter((each) => each.cluster !== target && each.isJoinedWith(set.cluster(target).cluster))
+    .map(({ name }) => name);
   const isSilent = random() < 0.8;
   const faults = hostsOf(set, target).flatMap((a): Fault[] => [
     { atMs: 0, kind: "crash", a, isSilent, forMs: OBSERVED_MS },
@@ -114,9 +128,10 @@ function checkDetected(trial: Trial, random: Random): void {
     forMs: STALL_MS,
   };
   if (hasStall) set.timeline.after(stall.atMs, () => set.inject(stall));
-  const limitMs = DETECTED_WITHIN_MS[shape] + (hasStall ? STALL_MS : 0);
   const times = detectionTimes(set, target, faults, OBSERVED_MS - 1);
   for (const name of observers.filter((observer) => hasTimeLimit(trial, observer))) {
+    const isCentre = shape === "star" && !set.cluster(name).isTeam;
+    const limitMs = DETECTED_WITHIN_MS[isCentre ? "hubs" : shape] + (hasStall ? STALL_MS : 0);
     const tookMs = times.get(name) ?? Number.POSITIVE_INFINITY;
     const what = describe(shape, set, hasStall ? [...faults, stall] : faults);
     assert.ok(tookMs <= limitMs, `${what}: ${name} detected the failure after ${tookMs} ms`);

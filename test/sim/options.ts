@@ -6,6 +6,7 @@ export interface SwarmOptions {
   readonly firstSeed: number;
   readonly seedCount: number;
   readonly clusterCount?: number;
+  readonly centreCount?: number;
   readonly kinds: readonly FaultKind[];
   /** Indexes of the faults in the schedule that are applied. Default: all. */
   readonly only?: readonly number[];
@@ -22,6 +23,7 @@ export const HELP = `Simulates clustersets under a virtual clock, and checks the
   --first-seed N     first seed to run                                 default 1
   --seeds N          number of seeds to run                            default 200
   --clusters N       clusters per run; more than 6 form an overlay     default 3 to 5, sometimes 2 or 8
+  --centres N        1 or 2: each set is a star; 0: none is            default two of eleven seeds are stars
   --faults A,B,…     kinds of faults to inject                         default all
   --only 3,7         with --seed: inject only the faults with these indexes, or "none"
   --beside FOLDER    run some clusters with this copy of src, to test that versions are compatible; repeat it for more versions
@@ -45,6 +47,7 @@ export function readOptions(args: readonly string[]): SwarmOptions | undefined {
       "first-seed": text,
       seeds: text,
       clusters: text,
+      centres: text,
       faults: text,
       only: text,
       beside: { ...text, multiple: true },
@@ -55,11 +58,12 @@ export function readOptions(args: readonly string[]): SwarmOptions | undefined {
   if (values.help) return undefined;
   if (values.only !== undefined && values.seed === undefined)
     throw new Error("--only needs --seed, because each seed has its own faults");
-  const { seed, clusters, only, beside = [] } = values;
+  const { seed, clusters, centres, only, beside = [] } = values;
   return {
     firstSeed: integer("--first-seed", seed ?? values["first-seed"] ?? "1", 0, MAX_SEEDS),
     seedCount: seed === undefined ? integer("--seeds", values.seeds ?? "200", 1, MAX_SEEDS) : 1,
     ...(clusters !== undefined && { clusterCount: integer("--clusters", clusters, 2, 1_000) }),
+    ...(centres !== undefined && { centreCount: integer("--centres", centres, 0, 2) }),
     kinds: kindsOf(values.faults),
     ...(only !== undefined && { only: indexes(only) }),
     beside,

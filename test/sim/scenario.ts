@@ -18,13 +18,20 @@ export interface Scenario {
   readonly clusterCount: number;
   /** Clusters with two replicas. */
   readonly replicated: readonly string[];
+  /** Empty unless the set is a star. */
+  readonly centres: readonly string[];
+  readonly hasRareBeacons: boolean;
   readonly faults: readonly Fault[];
 }
 
 export interface ScenarioOptions {
   /** Default: depends on the seed. */
   readonly clusterCount?: number;
+  /** The number of centres, or 0 for a set that is no star. Default: depends on the seed. */
+  readonly centreCount?: number;
   readonly kinds?: readonly FaultKind[];
+  /** The other versions that some clusters run. */
+  readonly beside?: readonly string[];
 }
 
 export interface Outcome {
@@ -39,6 +46,8 @@ const FAULT_PHASE_MS = 30_000;
 const SETTLE_MS = 30_000;
 /** Interval of the checks. Most runs agree early, and then end. */
 const SETTLE_STEP_MS = 6_000;
+/** A star has at least two teams. */
+const TEAMS_MIN = 2;
 const DAY_MS = 86_400_000;
 /** With these limits, even small logs use several chunks, tree syncs, flow control and bulk streams. */
 const SMALL = {
@@ -58,9 +67,13 @@ const SHORT_TIMEOUTS = {
 /** How long a relayed sign of life is valid. */
 const RELAYED_MS = 3 * SHORT_TIMEOUTS.beaconMs;
 
-export function scenarioOf(seed: number, { clusterCount, kinds = FAULT_KINDS }: ScenarioOptions): Scenario {
-  const count = clusterCount ?? usualClusterCount(seed);
+export function scenarioOf(seed: number, options: ScenarioOptions): Scenario {
+  const { clusterCount, centreCount = usualCentreCount(seed), kinds = FAULT_KINDS, beside = [] } = options;
+  const count = clusterCount ?? Math.max(usualClusterCount(seed), centreCount + TEAMS_MIN);
   const names = clusterNames(count);
+  // A single centre is one of the first two clusters, which differ in their version, their replicas and their faults.
+  const first = centreCount === 1 ? Math.floor(seed / 11) % 2 : 0;
+  const centres = count < centreCount + TEAMS_MIN ? [] : names.slice(first, first + centreCount);
   const replicated = seed % 5 === 2 ? names.slice(0, seed % 2 === 0 ? 1 : 2) : [];
   const hosts = [...names.slice(0, 2), ...replicated.map(secondOf), ...names.slice(2)];
   // Agreement needs two honest clusters.
@@ -68,7 +81,14 @@ export function scenarioOf(seed: number, { clusterCount, kinds = FAULT_KINDS }: 
     (kind) => (kind !== "usurp" || replicated.length > 0) && (kind !== "lie" || count > 2),
   );
   const faults = scheduleFaults(seededRandom(`${seed} faults`), hosts, possible, FAULT_PHASE_MS);
-  return { seed, clusterCount: count, replicated, faults };
+  // Up to 0.8.0, a centre that has just started may send its log only with its next beacon.
+  const hasRareBeacons = seed % 7 === 3 && (centres.length === 0 || beside.length === 0);
+  return { seed, clusterCount: count, replicated, centres, hasRareBeacons, faults };
+}
+
+/** Two of eleven seeds are stars: one with one centre, and one with two. */
+function usualCentreCount(seed: number): number {
+  return Math.max((seed % 11) - 8, 0);
 }
 
 function usualClusterCount(seed: number): number {
@@ -81,7 +101,7 @@ function usualClusterCount(seed: number): number {
  * seed also checks the times of failure detection, in a second set.
  */
 export function play(scenario: Scenario, programOf?: (name: string) => Program): Outcome {
-  const { seed, clusterCount, replicated, faults } = scenario;
+  const { seed, clusterCount, replicated, centres, faults } = scenario;
   const simulation = new Simulation({
     seed: String(seed),
     clusterCount,
@@ -90,8 +110,8 @@ export function play(scenario: Scenario, programOf?: (name: string) => Program):
     faultPhaseMs: FAULT_PHASE_MS,
     limits: limitsOf(scenario),
     ...(seed % 10 === 7 && { slowClaims: 0.7 }),
-    // These two clusters cannot dial each other, so they need relays.
-    outboundOnly: seed % 5 === 4 && clusterCount > 3 ? ["c0001", "c0002"] : [],
+    ...(centres.length > 0 && { centres }),
+    outboundOnly: outboundOnlyOf(scenario),
     regionOf: (name) => `region-${Number(name.slice(1)) % 3}`,
     ...(programOf && { programOf }),
   });
@@ -99,7 +119,7 @@ export function play(scenario: Scenario, programOf?: (name: string) => Program):
     simulation.begin();
     simulation.advance(FAULT_PHASE_MS);
     settle(simulation, scenario);
-    if (seed % 4 === 1) checkDetection(seed, programOf);
+    if (seed % 4 === 1) checkDetection(seed, programOf, centres.length);
   });
   const links = (clusterCount * (clusterCount - 1)) / 2;
   return {
@@ -109,18 +129,20 @@ export function play(scenario: Scenario, programOf?: (name: string) => Program):
   };
 }
 
+/** Two such clusters cannot dial each other, so they need relays, unless they are teams. */
+function outboundOnlyOf({ seed, clusterCount, centres }: Scenario): readonly string[] {
+  if (seed % 5 !== 4 || clusterCount <= 3) return [];
+  return centres.length > 0 ? clusterNames(clusterCount).slice(-TEAMS_MIN) : ["c0001", "c0002"];
+}
+
 function limitsOf(scenario: Scenario): Partial<GossipLimits> {
   const { seed, clusterCount } = scenario;
   return {
     ...SHORT_TIMEOUTS,
     ...(seed % 2 === 1 && SMALL),
     ...(clusterCount > SMALL_OVERLAY.meshMax && SMALL_OVERLAY),
-    ...(hasRareBeacons(scenario) && RARE_BEACONS),
+    ...(scenario.hasRareBeacons && RARE_BEACONS),
   };
-}
-
-function hasRareBeacons({ seed }: Scenario): boolean {
-  return seed % 7 === 3;
 }
 
 function settle(simulation: Simulation, scenario: Scenario): void {
@@ -140,10 +162,10 @@ function settle(simulation: Simulation, scenario: Scenario): void {
   for (const cluster of running) simulation.change(cluster, "last/change");
   const checkDetected = (): void => {
     // With rare beacons, a relayed sign of life is valid for minutes, so a failure is detected too late for this check.
-    if (simulation.isMesh && !hasRareBeacons(scenario)) assertFailuresDetected(running, failed);
+    if (simulation.isMesh && !scenario.hasRareBeacons) assertFailuresDetected(running, failed);
   };
   const check = (): void => {
-    assertAgreement(simulation, running, hasRareBeacons(scenario));
+    assertAgreement(simulation, running, scenario.hasRareBeacons);
     checkDetected();
   };
   const endMs = simulation.timeline.nowMs + SETTLE_MS;

@@ -30,10 +30,12 @@ export interface SimulationOptions {
   readonly limits?: Partial<GossipLimits>;
   /** Configured hubs. Default: none, so the number of clusters determines the topology. */
   readonly hubs?: readonly string[];
+  /** Makes the set a star: all other clusters are teams, which are joined only with these centres. */
+  readonly centres?: readonly string[];
   readonly path?: Partial<Path>;
   /** One-way latency, ms. Default: `path.latencyMs`. */
   readonly latencyOf?: (from: string, to: string) => number;
-  /** Names of the hosts that a cluster is configured to dial. Default: all others. */
+  /** Names of the hosts that a cluster is configured to dial. Default: all that it is joined with. */
   readonly seedsOf?: (name: string) => readonly string[];
   /** Whether each cluster starts with the logs of all others, as if the clusterset had run for a long time. */
   readonly isSettled?: boolean;
@@ -79,6 +81,8 @@ export class Simulation implements World {
   readonly #signatures = new SimSignatures();
   readonly #byName: ReadonlyMap<string, SimCluster>;
   readonly #duplicates: SimCluster[] = [];
+  /** Each entry is a team and another team that it trusts. */
+  readonly #joinedTeams = new Set<string>();
   /** Workloads before their last change, by cluster and service. */
   readonly #before = new Map<string, Workload>();
 
@@ -112,6 +116,12 @@ export class Simulation implements World {
     this.#duplicates.push(duplicate);
     this.checkers.markDuplicated(name);
     return duplicate;
+  }
+
+  /** Lets two teams of a star trust each other. They get no addresses, so only the centre can introduce them. */
+  joinTeams(a: string, b: string): void {
+    this.#joinedTeams.add(`${a} ${b}`).add(`${b} ${a}`);
+    for (const name of [a, b]) this.cluster(name).handle({ kind: "trustChanged" });
   }
 
   /** Starts all clusters, and schedules faults and changes. */
@@ -186,7 +196,11 @@ export class Simulation implements World {
   /** Whether the set is a mesh: all pairs of clusters that can connect keep a session. */
   get isMesh(): boolean {
     const { clusterCount, limits, hubs } = this.#options;
-    return hubs === undefined && clusterCount <= (limits?.meshMax ?? GOSSIP_LIMITS.meshMax);
+    return hubs === undefined && !this.isStar && clusterCount <= (limits?.meshMax ?? GOSSIP_LIMITS.meshMax);
+  }
+
+  get isStar(): boolean {
+    return this.#options.centres !== undefined;
   }
 
   /** Asserts that all clusters are in contact, and have the current exports of each other. */
@@ -203,8 +217,12 @@ export class Simulation implements World {
     const members = this.clusters.map((cluster) => cluster.asRestoredMember());
     const logs = this.clusters.map(settledLog);
     for (const cluster of this.clusters) {
-      cluster.api.members = members.filter((member) => member.cluster !== cluster.cluster);
-      cluster.inherited = logs;
+      cluster.api.members = members.filter(
+        (member) => member.cluster !== cluster.cluster && cluster.isJoinedWith(member.cluster),
+      );
+      cluster.inherited = this.isStar
+        ? logs.filter(({ head }) => cluster.isJoinedWith(head.head.cluster))
+        : logs;
     }
   }
 
@@ -238,15 +256,26 @@ export class Simulation implements World {
     return this.#options.replicated?.includes(cluster) ? [cluster, secondOf(cluster)] : [cluster];
   }
 
+  #topologyOf(id: string): TopologyPreset {
+    const { centres, hubs = centres } = this.#options;
+    if (hubs === undefined) return { kind: "auto" };
+    const isTeam = centres?.includes(id) === false;
+    return { kind: isTeam ? "auto" : "hubs", hubs: hubs.map((hub) => parseClusterId(hub)) };
+  }
+
   /** @param host required for a second replica, or for a second cluster with the same id */
   #add(id: string, host: Pick<ClusterOptions, "name" | "firstReplica"> = {}): SimCluster {
     const { clusterCount, limits, outboundOnly = [], regionOf = () => "", seed } = this.#options;
-    const { slowClaims = 0.1, hubs } = this.#options;
-    const topology: TopologyPreset = hubs
-      ? { kind: "hubs", hubs: hubs.map((hub) => parseClusterId(hub)) }
-      : { kind: "auto" };
+    const { slowClaims = 0.1, centres } = this.#options;
+    const isJoinedWith = (other: string): boolean =>
+      centres === undefined ||
+      other === id ||
+      [id, other].some((each) => centres.includes(each)) ||
+      this.#joinedTeams.has(`${id} ${other}`);
     const { name = id, firstReplica } = host;
-    const others = clusterNames(clusterCount).filter((other) => other !== (firstReplica?.name ?? name));
+    const others = clusterNames(clusterCount).filter(
+      (other) => other !== (firstReplica?.name ?? name) && isJoinedWith(other),
+    );
     const seeds = this.#options.seedsOf?.(name) ?? others.flatMap((other) => this.#hostsOf(other));
     const cluster = new SimCluster({
       ...host,
@@ -257,7 +286,8 @@ export class Simulation implements World {
       region: regionOf(id),
       slowClaims,
       limits: { ...GOSSIP_LIMITS, ...limits },
-      topology,
+      topology: this.#topologyOf(id),
+      isJoinedWith,
       program: this.#options.programOf?.(name) ?? THIS_PROGRAM,
       timeline: this.timeline,
       network: this.network,

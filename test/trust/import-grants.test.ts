@@ -29,7 +29,8 @@ function grantsOf(
     refused: (cluster, reason, message) => refused.push(`${cluster} ${reason} ${message}`),
     defaultMaxServices: () => 1_000,
     isImported: () => false,
-    namespaceExists: () => true,
+    namespaceExists: (namespace) => !namespace.startsWith("missing"),
+    isServedOutside: (namespace) => namespace === "missing-but-public",
   });
   return { grants, refused };
 }
@@ -201,6 +202,31 @@ test("ImportGrants.withheldOf lists a refused export until it is granted or with
 });
 
 const dns: ServiceName = parseServiceName("kube-system/dns");
+
+test("ImportGrants.withheldOf lists the refusals apart whose namespace is missing here, and not served outside", () => {
+  const { grants, refused } = grantsOf([], () => ({ namespaces: [] }));
+  for (const service of ["missing/a", "missing/b", "shop/cart", "missing-but-public/web"])
+    assert.equal(admits(grants, exported(service)), false);
+  assert.deepEqual(
+    grants
+      .withheldOf(WEST)
+      .map(({ reason, count, isUnused, message }) => [
+        reason,
+        count,
+        isUnused,
+        /\S+\/\w+/.exec(message)?.[0],
+      ]),
+    [
+      ["NamespaceNotGranted", 2, undefined, "shop/cart"],
+      ["NamespaceNotGranted", 2, true, "missing/a"],
+    ],
+  );
+  assert.equal(refused.length, 4);
+  assert.deepEqual(
+    [CART, parseServiceName("shop/other")].map((each) => grants.notGrantedFrom(each)),
+    [[WEST], []],
+  );
+});
 
 test("ImportGrants.excludedFrom lists clusters whose export is refused", () => {
   const { grants } = grantsOf([], () => ({ namespaces: ["other"] }));

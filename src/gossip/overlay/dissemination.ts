@@ -56,7 +56,9 @@ export class Dissemination {
       mark !== undefined && this.#sentVersion !== undefined && compareVersions(mark, this.#sentVersion) === 0;
     this.#sentVersion = mark;
     // All neighbours need the newest beacon, because a failure report that names an older one is ignored.
-    if (this.#wantedSessions.isMesh || mark === undefined || isBeacon) {
+    // A hub must not only announce its own log: a team of a star takes itself for part of a full mesh, and waits for the log.
+    const { isMesh, isHub } = this.#wantedSessions;
+    if (isMesh || isHub || mark === undefined || isBeacon) {
       for (const session of this.#sessions.all) session.withLogs((logs) => logs.scheduler.push(this.#own));
     } else {
       this.#send(this.#own, new Set());

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildStatus } from "../../../src/http/status/status.ts";
 import { parseClusterId, parseServiceName } from "../../../src/model/names.ts";
+import { findRoots } from "../../../src/problems/causes.ts";
 import type { StatusFacts } from "../../../src/problems/facts.ts";
 import { exporter, facts, imported, member, NOW_MS } from "../facts.ts";
 
@@ -494,6 +495,26 @@ test("buildStatus names the cluster whose departure took away a name that client
     ["critical ImportWithdrawn"],
   );
   assert.match(problems[0]!.message, /west has left the clusterset$/);
+});
+
+test("buildStatus blames a missing grant for a withdrawn import only if it refuses that service", () => {
+  const withheld = [
+    { reason: "NamespaceNotGranted" as const, count: 1, message: "1 service is not imported" },
+  ];
+  const causeOf = (notGranted: readonly string[]) => {
+    const service = parseServiceName("shop/cart");
+    const withdrawnImports = [
+      { service, atMs: NOW_MS, exporters: ["west"], isNamespaceDeleted: false, notGranted },
+    ];
+    const { problems } = buildStatus(facts({ withdrawnImports, members: [member("west", { withheld })] }));
+    const withdrawn = problems.find(({ code }) => code === "ImportWithdrawn")!;
+    return [findRoots(problems, "east")(withdrawn).code, withdrawn.message.split(": ").at(-1)];
+  };
+  assert.deepEqual(causeOf([]), ["ImportWithdrawn", "west no longer exports it"]);
+  assert.deepEqual(causeOf(["west"]), [
+    "NamespaceNotGranted",
+    "west no longer exports it, or may not export it here",
+  ]);
 });
 
 test("buildStatus reports as critical that this cluster leaves or has left, with the command that undoes it", () => {

@@ -8,7 +8,7 @@ import type { TopologyPreset } from "../../../src/gossip/overlay/topology.ts";
 import type { HeadMark, RestoredMember } from "../../../src/model/member.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { LogState } from "../../../src/store/log-state.ts";
-import type { OwnIdentity } from "../../../src/trust/identity.ts";
+import type { OwnIdentity, Verifier } from "../../../src/trust/identity.ts";
 import { testIdentity, testVerifier } from "../../support/test-identities.ts";
 import type { MaliciousMember } from "../faults/malicious-member.ts";
 import { Daemon } from "./daemon.ts";
@@ -16,7 +16,7 @@ import type { Workload } from "./exports.ts";
 import type { Lease } from "./lease.ts";
 import { LocalClock, WALL_START_MS } from "./local-clock.ts";
 import type { Host, Network, SimLink } from "./network.ts";
-import type { Program, WatchedStore } from "./program.ts";
+import { type Program, THIS_PROGRAM, type WatchedStore } from "./program.ts";
 import { seededRandom } from "./random.ts";
 import type { SimSignatures } from "./signatures.ts";
 import type { Timeline } from "./timeline.ts";
@@ -48,6 +48,8 @@ export interface ClusterOptions {
   readonly slowClaims: number;
   readonly limits: GossipLimits;
   readonly topology: TopologyPreset;
+  /** Whether this cluster trusts the CA of another one. Default: it trusts all. */
+  readonly isJoinedWith?: (cluster: ClusterId) => boolean;
   readonly program: Program;
   readonly timeline: Timeline;
   readonly network: Network;
@@ -146,9 +148,32 @@ export class SimCluster implements Host {
     return { cluster, leaf, notAfterMs };
   }
 
+  /** Whether it runs another version, such as a release. */
+  get isOlder(): boolean {
+    return this.#options.program !== THIS_PROGRAM;
+  }
+
+  /** Whether it has the settings of a team of a star. */
+  get isTeam(): boolean {
+    const { topology } = this.#options;
+    return topology.kind === "auto" && topology.hubs !== undefined;
+  }
+
+  isJoinedWith(cluster: ClusterId): boolean {
+    return this.#options.isJoinedWith?.(cluster) ?? true;
+  }
+
+  readonly verifier: Verifier = {
+    identify: (leaf, intermediates, nowMs, options) => {
+      const found = testVerifier.identify(leaf, intermediates, nowMs, options);
+      if (found.kind !== "identity" || this.isJoinedWith(found.identity.cluster)) return found;
+      return { kind: "refused", reason: "UntrustedAuthority", message: "The clusters are not joined" };
+    },
+  };
+
   trusts({ leaf }: Pick<LinkPeer, "leaf">): boolean {
     const { wallMs } = this.clock.at(this.#options.timeline.nowMs);
-    return testVerifier.identify(leaf, [], wallMs).kind === "identity";
+    return this.verifier.identify(leaf, [], wallMs).kind === "identity";
   }
 
   /** @param notAfterMs time of expiry. The cluster's own clock can differ from the simulated time. */
@@ -209,7 +234,7 @@ export class SimCluster implements Host {
 
   /** The daemon announces a restart to its peers. */
   restart(): void {
-    this.run(() => this.#daemon?.handle({ kind: "restarting", withinMs: 60_000 }));
+    this.handle({ kind: "restarting", withinMs: 60_000 });
   }
 
   /** Pauses the process, as SIGSTOP does. */
@@ -248,6 +273,11 @@ export class SimCluster implements Host {
   accept(from: LinkPeer, channel: Channel, link: SimLink): ReturnType<Host["accept"]> {
     if (this.#daemon === undefined) return { kind: "refused", reason: "NotAdmitted", message: "" };
     return this.#daemon.accept(from, channel, link);
+  }
+
+  /** Passes an event to the daemon's core. */
+  handle(event: GossipEvent): void {
+    this.run(() => this.#daemon?.handle(event));
   }
 
   /** Makes the daemon publish the current workload of a service. */

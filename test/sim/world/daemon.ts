@@ -3,7 +3,6 @@ import type { Channel, LinkListener, LinkPeer } from "../../../src/gossip/contex
 import type { Core } from "../../../src/gossip/core.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { Random } from "../../../src/runtime/random.ts";
-import { testVerifier } from "../../support/test-identities.ts";
 import type { ClusterOptions, SimCluster } from "./cluster.ts";
 import { exportState } from "./exports.ts";
 import { Candidate, RETRY_MS } from "./lease.ts";
@@ -46,7 +45,7 @@ export class Daemon {
         self: { ...cluster.self, replica },
         store: this.store,
         identity: () => cluster.ownIdentity,
-        verifier: testVerifier,
+        verifier: cluster.verifier,
         seeds,
         replicaAddresses: cluster.addresses.length > 1 ? cluster.addresses : [],
         isLeader: () => this.isLeader,
