@@ -80,6 +80,11 @@ const BENCHES: readonly {
   { name: "links", about: "false demotions while all links lose packets, compared with the last release" },
   { name: "verdicts", about: "time to detect a failed cluster, and number of false demotions" },
   { name: "quiet", about: "traffic of an idle clusterset, and synchronization after a partition" },
+  {
+    name: "star",
+    about: "255 teams around one centre: changes, failures and the traffic of the centre",
+    isLong: true,
+  },
   { name: "pair", about: "first synchronization, changes and a restart of two clusters 100 ms apart" },
   {
     name: "cold-start",
