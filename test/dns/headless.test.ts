@@ -193,8 +193,7 @@ test("the address of a ready headless endpoint has a PTR record for each of its 
   });
   const [ipv4, ipv6] = ["3.2.1.10.in-addr.arpa", `b.a.${"0.".repeat(28)}d.f.ip6.arpa`];
   const other = "m-0.west.all.shop.svc.clusterset.local";
-  for (const name of [ipv4, ipv6])
-    assert.deepEqual(values(dns, name, "PTR").toSorted(), [other, `m-0.west.${NAME}`]);
+  for (const name of [ipv4, ipv6]) assert.deepEqual(values(dns, name, "PTR"), [other, `m-0.west.${NAME}`]);
   dns.remove(CART);
   assert.deepEqual(values(dns, ipv4, "PTR"), [other]);
   assert.deepEqual(

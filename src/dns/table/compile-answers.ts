@@ -124,8 +124,11 @@ class SetCompiler {
           const wire = wireName(host);
           return wire && this.#record(TYPE_NS, compressAgainst(wire, this.#key), set.ttlSeconds);
         });
-      case "ptr":
-        return this.#set(TYPE_PTR, [set.targets], (target) => this.#name(TYPE_PTR, target));
+      case "ptr": {
+        // Each record is its own tier, so that they do not rotate: `gethostbyaddr` returns the first name.
+        const tiers = set.targets.map((target) => [target]);
+        return this.#set(TYPE_PTR, tiers, (target) => this.#name(TYPE_PTR, target));
+      }
       case "address":
         return this.#set(addressType(set.family === "IPv6"), set.tiers, (address) => this.#address(address));
       case "srv":
