@@ -23,15 +23,37 @@ const SCHEME = /^[a-z][\w+.:-]*:\/\/+/;
 /** A target of xDS can name its port, as in `cart.shop:http`. */
 const PORT_NAME = /(?<=\.[^.]*):[a-z][a-z\d-]*$/;
 
-/** Removes all parts of a URL except its host and port, so that no message repeats a password. `NAMESPACE/NAME` stays as it is. */
+/** A connection string of keywords, such as `host=db.shop port=5432` or `Server=db.shop;Password=…`. */
+const KEYWORDS = /^[\w ]+=/;
+
+/**
+ * Removes all parts of a URL or a connection string except its host and port, so that no message repeats a password.
+ * `NAMESPACE/NAME` stays as it is.
+ */
 export function splitAddress(text: string): { readonly host: string; readonly port: number | undefined } {
-  const lower = text.trim().toLowerCase();
+  const whole = text.trim().toLowerCase();
+  const lower = KEYWORDS.test(whole) ? addressInKeywords(whole) : whole;
   const isAddress = /^[^/]*[.:]/.test(lower);
   // A password can have a slash that is not escaped. A path or a property can have an @, but follows a host and a numeric port.
-  const authority = lower.replace(SCHEME, "").replace(/^(?![^:@/?#]*(:\d+)?[/?#;])[^@]*(@[^@/?#]*)*@/, "");
-  const address = isAddress ? authority.replace(/[/?#;].*/s, "").replace(PORT_NAME, "") : lower;
+  const authority = lower.replace(SCHEME, "").replace(/^(?![^:@/?#]*(:\d+)?[/?#;,\s])[^@]*(@[^@/?#]*)*@/, "");
+  const address = isAddress ? authority.replace(/[/?#;,\s].*/s, "").replace(PORT_NAME, "") : lower;
   const [, host = "", port] = /^(.*?)\.?(?::(\d{1,5}))?$/s.exec(address) ?? [];
   return { host, port: port === undefined ? undefined : Number(port) };
+}
+
+/** @returns `HOST[:PORT]`; empty if there is no host */
+function addressInKeywords(text: string): string {
+  const host = /(?:^|[\s;])(?:host|server) *= *'?([\w.:-]+)/.exec(text)?.[1];
+  const port = /(?:^|[\s;])port *= *'?(\d+)/.exec(text)?.[1];
+  return host === undefined || port === undefined ? (host ?? "") : `${host}:${port}`;
+}
+
+/** Quotes the name in a text for an error message. Anything but a name is left out, because it can be a password. */
+export function quoteName(text: string): string {
+  const name = [text, splitAddress(text).host].find((each) => /^[\w./-]+$/.test(each));
+  return name === undefined && text !== ""
+    ? "a text that may contain a password"
+    : JSON.stringify(name ?? text);
 }
 
 /** Returns all ways to read a name. There are several if it lacks the label `svc`, or if a cluster, service or zone has that name. */

@@ -1,7 +1,7 @@
 import { isDnsLabel, isServiceName, type ServiceName } from "../../model/names.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { parseChoice, parseSeconds } from "../options.ts";
-import { type ClientName, readingsOf, splitAddress } from "./client-name.ts";
+import { type ClientName, quoteName, readingsOf, splitAddress } from "./client-name.ts";
 
 /** Parses a duration that must not be zero. */
 export function parseDurationMs(flag: string, text: string, maxSeconds?: number): number {
@@ -48,7 +48,7 @@ export function parseService(text: string, namespace: string | undefined): Servi
   const service = key.includes("/") || namespace === undefined ? key : `${namespace}/${key}`;
   if (!isServiceName(service))
     throw usageError(
-      `The service must be NAMESPACE/NAME, its DNS name, or NAME with --namespace: got ${JSON.stringify(/[:@]/.test(text) ? host : text)}`,
+      `The service must be NAMESPACE/NAME, its DNS name, or NAME with --namespace: got ${quoteName(text)}`,
     );
   if (namespace !== undefined && !service.startsWith(`${namespace}/`))
     throw usageError(`Service ${service} is not in --namespace ${namespace}`);

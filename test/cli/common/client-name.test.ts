@@ -6,6 +6,9 @@ for (const [text, host, port] of [
   ["jdbc:sqlserver://db.shop:1433;user=sa;password=P@ssw0rd", "db.shop", 1433],
   ["postgres://app:a;b/c@db.shop:5432/orders", "db.shop", 5432],
   ["xds:///cart.shop:http", "cart.shop", undefined],
+  ["db.shop:6379,password=P@ss.word", "db.shop", 6379],
+  ["password=P@ss.word host=db.shop port=5432", "db.shop", 5432],
+  ["User Id=sa;Server=db.shop;Password=a/b", "db.shop", undefined],
   // A mistyped NAMESPACE/NAME must not become the name of another service.
   ["shop:cart", "shop:cart", undefined],
 ] as const)
