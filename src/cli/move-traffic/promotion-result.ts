@@ -1,4 +1,5 @@
 /** Judges what the daemons report after `promote` has written its term. */
+import { namesText } from "../../problems/incident-text.ts";
 import { waitingPrimaryText } from "../../problems/unwritten-text.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
 import type { Health } from "../common/health.ts";
@@ -9,6 +10,8 @@ export interface Confirmation {
   readonly message: string;
   /** The cluster can still confirm the term by itself. */
   readonly isPending?: boolean;
+  /** The cluster's id, if its clients could still reach its own copy, which is no longer the primary. */
+  readonly reachableCopy?: string;
 }
 
 export function pending(reason: string): Confirmation {
@@ -42,15 +45,12 @@ export function judgeConfirmation(
   if (terms.loss !== undefined) return pending(`its clients cannot use ${to}: see explain`);
   if (!terms.stored) return pending(`term ${terms.term} is not stored in its ClusterSetMember`);
   if (!terms.applied) {
-    const unapplied = pending(
-      terms.waitsForLocalPods
-        ? `its ${waitingPrimaryText(holder.id)}`
-        : "its EndpointSlices still lead to other endpoints",
+    const hasCopy = explanation!.clusters.some(({ cluster }) => cluster === site.id);
+    return judgeUnapplied(
+      terms,
+      holder.id,
+      hasCopy && !isCleared && site.id !== holder.id ? site.id : undefined,
     );
-    // The daemon repeats a refused write only after 30 s, and clients may use two databases until then: report it at once.
-    return terms.refusal === undefined
-      ? unapplied
-      : { health: "warning", message: `${unapplied.message}. ${terms.refusal}` };
   }
   const behind = terms.dissenters?.find(({ cluster }) => sites.some(({ id }) => id === cluster));
   if (behind !== undefined) return pending(`${behind.cluster} still reports term ${behind.term} to it`);
@@ -61,6 +61,42 @@ export function judgeConfirmation(
     health: "warning",
     message: `${message}. ${loser} claims the same term and has lost: repeat this command to end the tie`,
   };
+}
+
+/** For a cluster that follows the term, but has not written its objects yet. */
+function judgeUnapplied(
+  { waitsForLocalPods, refusal }: NonNullable<Explanation["terms"]>,
+  primary: string,
+  reachableCopy: string | undefined,
+): Confirmation {
+  const reasons = waitsForLocalPods
+    ? [`its ${waitingPrimaryText(primary)}`]
+    : [
+        "its EndpointSlices still lead to other endpoints",
+        ...(reachableCopy ? [reachableCopyText(reachableCopy)] : []),
+      ];
+  const unapplied = { ...pending(reasons.join(". ")), ...(reachableCopy && { reachableCopy }) };
+  // The daemon repeats a refused write only after 30 s, and clients may use two databases until then: report it at once.
+  return refusal === undefined
+    ? unapplied
+    : { health: "warning", message: `${unapplied.message}. ${refusal}` };
+}
+
+/** Until a derived Service has lost its selector, Kubernetes adds each local pod that becomes ready. */
+function reachableCopyText(cluster: string): string {
+  return `Keep the copy in ${cluster} stopped until the term is confirmed: if it runs, the clients there can reach it`;
+}
+
+/** Describes what `promote` waits for. @returns undefined if no cluster is pending */
+export function waitingText(
+  all: readonly (Confirmation & { readonly context: string })[],
+  term: number,
+): string | undefined {
+  const waiting = all.filter(({ isPending }) => isPending);
+  if (waiting.length === 0) return undefined;
+  const goal = `${waiting.map(({ context }) => context).join(", ")} to follow term ${term}`;
+  const copies = waiting.flatMap(({ reachableCopy }) => reachableCopy ?? []);
+  return copies.length === 0 ? goal : `${goal}. ${reachableCopyText(namesText(copies))}`;
 }
 
 /** Warns of promotions that the contexts cannot know of. The primary that is replaced does not count: that is an ordinary failover. */
