@@ -2,7 +2,8 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { messageOf } from "../model/errors.ts";
 import { isServiceName } from "../model/names.ts";
 import { createListener, type ErrorLog, listen, sendError } from "./listener.ts";
-import { requestOverview, type Upstream, Views } from "./page/views.ts";
+import type { ComparePrimaries } from "./page/second-primaries.ts";
+import { type Upstream, Views } from "./page/views.ts";
 import { addPageFiles, PAGE_ROUTE } from "./page-routes.ts";
 
 export interface UiServer extends AsyncDisposable {
@@ -19,11 +20,12 @@ export async function serveUi(
   upstreams: readonly Upstream[],
   port: number,
   log: ErrorLog,
+  comparePrimaries?: ComparePrimaries,
 ): Promise<UiServer> {
   const server = createListener(log);
   // Disable the connection timeout: forwarded requests have their own time limit, which can be longer.
   server.server.setTimeout(0);
-  const views = new Views(upstreams);
+  const views = new Views(upstreams, undefined, comparePrimaries);
   addPageFiles(server);
   server.get("/page/views", PAGE_ROUTE, () => views.list());
   server.get("/views/:index/*", PAGE_ROUTE, (request, reply) =>
@@ -47,7 +49,7 @@ async function forward(
   const upstream = upstreams[Number(index)];
   if (upstream === undefined) return sendError(reply, 404, "No such context");
   reply.type("text/plain; charset=utf-8");
-  if (path === "page/overview") return reply.send(await requestOverview(upstream, search));
+  if (path === "page/overview") return reply.send(JSON.stringify(await views.overview(upstream, search)));
   const isExplain = isServiceName(/^explain\/(.*)$/.exec(path)?.[1] ?? "");
   if (!isExplain && path !== "whatif") return sendError(reply, 404, "No such service or path");
   const { status, body } = await (isExplain

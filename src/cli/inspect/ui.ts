@@ -1,8 +1,10 @@
 import { once } from "node:events";
+import type { ErrorLog } from "../../http/listener.ts";
 import type { Upstream } from "../../http/page/views.ts";
 import { serveUi } from "../../http/ui-server.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { type Command, defineCommand } from "../common/command.ts";
+import { findSecondPrimaries } from "../common/disagreements.ts";
 import { parsePort } from "../common/flags.ts";
 import { oneLine } from "../common/session.ts";
 
@@ -28,9 +30,8 @@ export const command: Command = defineCommand({
         get: async (path, accept) => (await session.daemon(context)).get(path, { headers: { accept } }),
       }),
     );
-    await using server = await serveUi(upstreams, port, {
-      failed: (error, url) => output.error(`${url}: ${oneLine(error)}`),
-    });
+    const log: ErrorLog = { failed: (error, url) => output.error(`${url}: ${oneLine(error)}`) };
+    await using server = await serveUi(upstreams, port, log, findSecondPrimaries);
     await output.result("ui", { url: server.url }, () => [
       `Open ${server.url} in a browser. Ctrl-C stops the page.`,
     ]);
