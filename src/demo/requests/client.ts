@@ -1,4 +1,5 @@
 import { queryDns } from "../../dns/dns-client.ts";
+import { wireName } from "../../dns/message/name.ts";
 import { NODES, PODS, SERVICES } from "../../embedded-kubernetes/api/kinds/resources.ts";
 import type { RunningCluster } from "../demo.ts";
 import { DEMO_HOST } from "../ports.ts";
@@ -35,6 +36,8 @@ export class Client {
   async request(name: string, port: number): Promise<Outcome> {
     const { id, api } = this.#cluster;
     if (!this.#power.isOn(id)) return failure(`this client runs in ${id}, which has no power`);
+    if (wireName(name) === undefined)
+      return failure(`a name of ${name.length} characters is too long for DNS`);
     const addresses = await this.#resolve(name).catch(() => undefined);
     if (addresses === undefined) return failure(`the DNS server of ${id} does not answer`);
     const [address] = addresses;

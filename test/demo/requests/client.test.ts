@@ -48,6 +48,17 @@ test("a request fails for a wrong port, and is refused for any other host", asyn
     assert.match(await get(path), /^404 The path must be/);
 });
 
+test("a request for a name that is too long for DNS says so", async () => {
+  const nameWith = (length: number) =>
+    `${`${"a".repeat(63)}.`.repeat(3)}${"b".repeat(length - 213)}.svc.clusterset.local`;
+  for (const length of [254, 276])
+    assert.equal(
+      await get(nameWith(length)),
+      `502 The request failed: a name of ${length} characters is too long for DNS\n`,
+    );
+  await expectOne(nameWith(253), /^502 .* has no IPv4 address in north/);
+});
+
 test("the client's port serves only the files of the page", async () => {
   assert.match(await get("demo/page/browser/main.js"), /^200 /);
   for (const name of ["tsconfig.json", "missing.js", "..%2Fclient-page.ts"])
