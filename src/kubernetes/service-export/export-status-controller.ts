@@ -299,7 +299,7 @@ const LEFT: DesiredCondition = {
   status: "False",
   reason: "Pending",
   message:
-    "Not exported: this cluster has left the clusterset. To join again, remove spec.leave from its ClusterSetMember",
+    "Not exported: this cluster has left the clusterset. If Causeway was uninstalled, install it again. Otherwise remove spec.leave from its ClusterSetMember",
 };
 
 /** The conditions of a ServiceExport that was deleted and waits for its finalizers. `Valid` is not changed. */

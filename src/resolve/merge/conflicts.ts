@@ -123,7 +123,7 @@ function describe(
   const disputed = disputeText([winner, ...different]);
   const outcome =
     reason === "PortConflict"
-      ? `the import has the union, where ports clash that of ${oldest}${droppedText(dropped)}`
+      ? `the import has the ports of all exports, and where they clash it follows ${oldest}${droppedText(dropped)}`
       : `the import follows ${oldest}${reason === "IPFamilyConflict" ? familyExceptionText(winner) : ""}`;
   return `${field}: ${values.join(", ")}; ${different.length}/${exporters.length} clusters disagree; ${outcome}${disputed}`;
 }
