@@ -1,6 +1,12 @@
 import { isProblemCode, type ProblemCode } from "../model/problems.ts";
 import type { Problem } from "./problem.ts";
-import { DRAINED_HELP, FROZEN_HELP, PROBLEM_HELP, READY_NODE_HELP } from "./problem-help.ts";
+import {
+  DRAINED_HELP,
+  FROZEN_HELP,
+  PROBLEM_HELP,
+  READY_NODE_HELP,
+  TERMINATING_HELP,
+} from "./problem-help.ts";
 import {
   DESCRIBE_DNS_SERVICE,
   DESCRIBE_POLICY,
@@ -83,8 +89,10 @@ function helpOf({
   effect,
   drain,
   hasReadyNode,
+  isNamespaceTerminating,
 }: Problem): (typeof PROBLEM_HELP)[ProblemCode] | undefined {
   if (drain) return DRAINED_HELP;
+  if (isNamespaceTerminating) return TERMINATING_HELP;
   if (effect === "frozen") return FROZEN_HELP;
   if (hasReadyNode) return READY_NODE_HELP;
   const [first = ""] = code.split(",", 1);

@@ -36,6 +36,8 @@ export interface Problem {
   readonly lacksDnsPod?: boolean;
   /** For nodes that are down: Kubernetes reports one of them as ready, so a rule may block only the daemon. */
   readonly hasReadyNode?: boolean;
+  /** The namespace of the service is being deleted, so it cannot be created yet. */
+  readonly isNamespaceTerminating?: boolean;
 }
 
 export interface NewestPromotion {

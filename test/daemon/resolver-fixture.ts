@@ -68,6 +68,7 @@ export class Fixture {
       familiesInUse: () => [],
       location: { nodeZones: [] },
       namespaceExists: () => this.hasNamespace,
+      isNamespaceTerminating: () => false,
     },
     health: () => ({
       healthOf: (_service, cluster) => ({ probeResult: cluster === WEST ? this.probeResult : undefined }),

@@ -32,7 +32,9 @@ export function logImports(groupedLog: GroupedLog, changes: ResolvedChanges, tab
     if (isWithoutNamespace && before === undefined)
       groupedLog.log(
         "info",
-        "services not imported: their namespace does not exist in this cluster",
+        after.isNamespaceTerminating
+          ? "services not imported: their namespace is being deleted in this cluster"
+          : "services not imported: their namespace does not exist in this cluster",
         service,
       );
   }

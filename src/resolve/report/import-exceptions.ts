@@ -3,6 +3,7 @@ import {
   type ImportExceptionReason,
   type ImportReport,
   MAX_DETAIL_LENGTH,
+  TERMINATING_DETAIL,
 } from "../../model/import-report.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText, type ClusterId, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
@@ -42,10 +43,14 @@ export class ImportExceptions {
    * @param notReady why the import is not ready; undefined if it is
    * @returns whether the import has an exception
    */
-  addImport({ service, clusters, namespaceExists }: ImportedService, notReady: string | undefined): boolean {
+  addImport(
+    { service, clusters, namespaceExists, isNamespaceTerminating }: ImportedService,
+    notReady: string | undefined,
+  ): boolean {
+    const whyMissing = isNamespaceTerminating ? TERMINATING_DETAIL : "";
     for (const imported of clusters) {
       const { cluster, refused } = imported;
-      if (!namespaceExists) this.#add(cluster, "", namespaceOf(service), "", "NamespaceMissing");
+      if (!namespaceExists) this.#add(cluster, "", namespaceOf(service), "", "NamespaceMissing", whyMissing);
       else if (notReady !== undefined)
         this.#add(cluster, "", namespaceOf(service), nameOf(service), "ImportNotReady", notReady);
       else if (refused !== undefined) {
