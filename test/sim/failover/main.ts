@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { exitOnBrokenPipe } from "../../../src/demo/broken-pipe.ts";
-import { playFailover, WORLDS, type WorldName } from "./play.ts";
+import { hasFullStores, playFailover, WORLDS, type WorldName } from "./play.ts";
 
 const USAGE = `Usage: npm run sim:failover -- [OPTION]...
 
@@ -17,6 +17,8 @@ Simulates random changes of pods, clusters, policies and the API server, and che
 const PROGRESS_INTERVAL_MS = 10_000;
 /** A much slower seed shows work that grows too fast with the number of objects. */
 const MAX_CPU_RATIO = 20;
+/** The limit for the seeds with full stores of terms. */
+const MAX_FULL_STORES_CPU_RATIO = 100;
 
 /** Each thread runs every `jobs`-th seed, starting at `first + offset`. */
 interface Share {
@@ -95,7 +97,7 @@ async function main(): Promise<void> {
     return;
   }
   if (options === undefined) return console.log(USAGE);
-  const { first, count } = options;
+  const { first, count, world } = options;
   const startMs = performance.now();
   const failed: number[] = [];
   const all: Played[] = [];
@@ -114,20 +116,22 @@ async function main(): Promise<void> {
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(0);
   const outcome = failed.length === 0 ? "no rule was broken" : `rules were broken by ${failed.join(", ")}`;
   console.log(`seeds ${first} to ${first + count - 1} in ${seconds} s: ${outcome}`);
-  if (all.length > 1) reportCpuTime(all);
+  if (all.length > 1) reportCpuTime(all, world);
   if (failed.length > 0) process.exitCode = 1;
 }
 
-function reportCpuTime(all: readonly Played[]): void {
+function reportCpuTime(all: readonly Played[], world: WorldName | undefined): void {
   const sorted = all.toSorted((a, b) => a.cpuMs - b.cpuMs);
-  const [median, slowest] = [sorted[Math.floor((all.length - 1) / 2)]!, sorted.at(-1)!];
-  const ratio = slowest.cpuMs / median.cpuMs;
-  console.log(
-    `CPU time of a seed: median ${median.cpuMs.toFixed(0)} ms; seed ${slowest.seed} took ${ratio.toFixed(1)} times as long`,
-  );
-  if (ratio <= MAX_CPU_RATIO) return;
-  console.error(`No seed may take more than ${MAX_CPU_RATIO} times the median`);
-  process.exitCode = 1;
+  const medianMs = sorted[Math.floor((all.length - 1) / 2)]!.cpuMs;
+  console.log(`CPU time of a seed: median ${medianMs.toFixed(0)} ms`);
+  for (const [isFull, seeds] of Map.groupBy(sorted, ({ seed }) => hasFullStores(seed, world))) {
+    const { seed, cpuMs } = seeds.at(-1)!;
+    const [kind, limit] = isFull ? [" with full stores", MAX_FULL_STORES_CPU_RATIO] : ["", MAX_CPU_RATIO];
+    console.log(`The slowest seed${kind}, ${seed}, took ${(cpuMs / medianMs).toFixed(1)} times as long`);
+    if (cpuMs <= limit * medianMs) continue;
+    console.error(`No seed${kind} may take more than ${limit} times the median`);
+    process.exitCode = 1;
+  }
 }
 
 await (isMainThread ? main() : playShare(workerData as Share));

@@ -1,6 +1,7 @@
 import { DATA_PLANES, type DataPlane } from "../../../src/model/data-plane.ts";
 import { messageOf } from "../../../src/model/errors.ts";
 import { TURN_BUDGET_MS } from "../../../src/runtime/event-loop.ts";
+import { seededRandom } from "../world/random.ts";
 import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
 import { DAY_STEPS, DayWorld } from "./day/day-world.ts";
 import { QUIET_STEPS, QuietWorld } from "./day/quiet-world.ts";
@@ -9,7 +10,7 @@ import { checkLaws } from "./laws/laws.ts";
 import { compareLosses } from "./load-world.ts";
 import { PathWorld } from "./path-world.ts";
 import { SLOW_STEPS, SlowWorld } from "./slow-writes/slow-world.ts";
-import { TERM_STEPS, TermWorld } from "./terms/term-world.ts";
+import { drawSetup, TERM_STEPS, TermWorld } from "./terms/term-world.ts";
 import { playTwoNetworks } from "./two-networks.ts";
 import { FailoverWorld } from "./world.ts";
 
@@ -54,6 +55,11 @@ export async function playFailover(
     await WORLDS[name](seed, dataPlane).catch((cause: unknown) => {
       throw new Error(`world ${name}, ${messageOf(cause)}`, { cause });
     });
+}
+
+/** Whether a seed has 1,200 more services in the world `terms`, which each new daemon must process. */
+export function hasFullStores(seed: number, only?: WorldName): boolean {
+  return (only ?? "terms") === "terms" && drawSetup(seededRandom(`terms ${seed}`)).hasFullStores;
 }
 
 /** Plays the world `writes` on kube-proxy, with all troubles of other controllers or with none. */

@@ -13,28 +13,40 @@ const IDS = ["east", "west", "north", "aster"].map(parseClusterId);
 /** Returns a description of the change; undefined if it is not possible now. */
 type Change = (site: Site) => Promise<string | undefined> | string | undefined;
 
+/** Draws the service and the first clusters. In a few seeds, another member fills their stores of terms. */
+export function drawSetup(random: Random) {
+  const service = pick(random, [CART, CART, DB]);
+  const sites = IDS.slice(0, pick(random, [2, 3, 3])).map((id) => ({
+    id,
+    isExported: id !== "north" || random() < 0.5,
+    rules: random() < 0.3 ? DEFAULT_RULES : undefined,
+  }));
+  return { service, sites, hasFullStores: random() < 0.04 };
+}
+
 /** Random changes of a {@link TermScene}. Clients may reach another primary only after a promotion, and connected clusters agree. */
 export class TermWorld implements AsyncDisposable {
   /** Description of each step, for error messages. */
   readonly steps: string[] = [];
   readonly #random: Random;
+  readonly #setup: ReturnType<typeof drawSetup>;
   readonly #scene: TermScene;
 
   constructor(seed: string) {
     this.#random = seededRandom(seed);
+    this.#setup = drawSetup(this.#random);
     // The daemons have their own random numbers, so that the changes of a seed stay the same when their code changes.
-    this.#scene = new TermScene(pick(this.#random, [CART, CART, DB]), seededRandom(`${seed} daemon`));
+    this.#scene = new TermScene(this.#setup.service, seededRandom(`${seed} daemon`));
   }
 
   async begin(): Promise<void> {
     const scene = this.#scene;
-    for (const id of IDS.slice(0, pick(this.#random, [2, 3, 3]))) {
-      const isExported = id !== "north" || this.#random() < 0.5;
-      await scene.install(id, { rules: this.#random() < 0.3 ? DEFAULT_RULES : undefined, isExported });
+    for (const { id, isExported, rules } of this.#setup.sites) {
+      await scene.install(id, { rules, isExported });
       this.steps.push(`${id} joins${isExported ? "" : " without an export"}`);
     }
     await scene.settle();
-    if (this.#random() < 0.04) {
+    if (this.#setup.hasFullStores) {
       this.steps.push("another member fills the stores");
       await scene.fillStores();
     }
