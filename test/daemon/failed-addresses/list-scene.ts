@@ -83,6 +83,12 @@ export class ListScene implements AsyncDisposable {
     this.#publish();
   }
 
+  /** Writes the list as the leader in another replica does. */
+  writeAsOtherLeader(addresses: readonly string[]): void {
+    const renewTime = new Date(this.clock.wall()).toISOString();
+    this.#configMap = { data: { addresses: addresses.join("\n"), renewTime } };
+  }
+
   cutGossip(cluster: ClusterId): void {
     this.#unreachableSince.set(cluster, this.clock.wall());
     this.#publish();

@@ -78,6 +78,30 @@ test("the leader lists no failure that Freeze ignores", async () => {
   await scene.expectAfter(2, [...WEST_ADDRESSES, "10.3.0.1"]);
 });
 
+test("the leader does not list a single pod that falls silent during an isolation with Freeze", async () => {
+  await using scene = await ListScene.start();
+  scene.cluster.setRules(CART, { ...DEFAULT_RULES, onIsolation: "freeze" });
+  await scene.pass(2);
+  for (const cluster of [WEST, NORTH]) scene.cutGossip(cluster);
+  await scene.pass(5);
+  scene.network.fail(({ host }) => host === FIRST.address);
+  await scene.expectNoWrite();
+  scene.cluster.setRules(CART, DEFAULT_RULES);
+  await scene.expectAfter(2, [FIRST.address]);
+});
+
+test("a response from before the outage of a cluster does not keep its VMs off the list", async () => {
+  await using scene = await ListScene.start();
+  scene.export(
+    WEST,
+    WEST_ADDRESSES.map((address) => makeEndpoint(address)),
+  );
+  await scene.pass(10);
+  scene.cutPath(WEST);
+  scene.cutGossip(WEST);
+  await scene.expectAfter(2.4, WEST_ADDRESSES);
+});
+
 test("the leader lists a former primary when the path to it breaks", async () => {
   await using scene = await ListScene.start();
   promoteNorth(scene);
@@ -200,6 +224,15 @@ test("only a leader with the setting sends requests for the list", async () => {
     scene.daemon!.becomeLeader();
     await scene.expectAfter(2, "isLeader" in options ? WEST_ADDRESSES : []);
   }
+});
+
+test("a replica that becomes the leader again corrects the list of the leader in between", async () => {
+  await using scene = await ListScene.start({ hasChecks: false });
+  scene.daemon!.loseLease();
+  scene.writeAsOtherLeader(WEST_ADDRESSES);
+  await scene.expectAfter(5, WEST_ADDRESSES);
+  scene.daemon!.becomeLeader();
+  await scene.expectAfter(2, []);
 });
 
 test("the list has a limit", async () => {

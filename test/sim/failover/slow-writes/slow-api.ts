@@ -3,9 +3,12 @@ import type { ApiResponse } from "../../../../src/kubernetes/client/response.ts"
 import type { Clock } from "../../../../src/runtime/clock.ts";
 import { status } from "../../../kubernetes/memory-api.ts";
 
-/** What happens to a write. `late`: the caller gets a timeout after a third of the time, and the write succeeds later. */
+/**
+ * What happens to a write. `late`: the caller gets a timeout after a third of the time, and the write succeeds later. `lost`: the
+ * caller gets a timeout, and the write never succeeds.
+ */
 export interface WriteFate {
-  readonly result: "succeeds" | "fails" | "late";
+  readonly result: "succeeds" | "fails" | "late" | "lost";
   readonly afterMs: number;
 }
 
@@ -51,9 +54,9 @@ export class SlowApi {
     // The server finishes the write even if the daemon has stopped.
     const response = this.#clock
       .sleep(afterMs)
-      .then(() => (result === "fails" ? refusal : client.request(request)));
+      .then(() => (result === "fails" || result === "lost" ? refusal : client.request(request)));
     await this.#clock.sleep(result === "late" ? afterMs / 3 : afterMs, request.signal);
-    return result === "late" || request.signal?.aborted
+    return result === "late" || result === "lost" || request.signal?.aborted
       ? status(504, "Timeout", "request timed out")
       : response;
   }

@@ -145,6 +145,15 @@ for (const fate of [SLOW, LATE]) {
   });
 }
 
+test("a waiting primary gets no traffic on a data plane that uses every serving endpoint", async () => {
+  await using scene = await begin(SLOW, "kube-router");
+  scene.setPromoted(true);
+  for (const expected of [scene.localPods, [WEST_POD]]) {
+    await scene.passTime(SLOW.afterMs - 1_000);
+    assert.deepEqual(scene.cluster.reachedByKubeRouter(CART, "http"), expected);
+  }
+});
+
 test("a primary that has waited gets traffic without a watch event on a data plane that has no reserve", async () => {
   await using scene = await begin(SLOW, "kube-router");
   scene.api.watchLagsMs.set("endpointslices", 2_000).set("services", 2_000);
@@ -164,6 +173,21 @@ test("a first promotion waits for a selector that is still in flight", async () 
   await scene.passTime(5_000);
   assert.deepEqual(scene.reached, scene.localPods);
   await scene.passTime(30_000);
+  assert.deepEqual(scene.reached, [WEST_POD]);
+});
+
+test("a first promotion stops waiting for a selector once its write can no longer succeed", async () => {
+  await using scene = await begin(PROMPT);
+  scene.setPromoted(true);
+  await scene.passTime(5_000);
+  scene.api.nextFate = () => ({ result: "lost", afterMs: 3_000 });
+  scene.setPromoted(false);
+  await scene.passTime(2_000);
+  // The Service is already as this promotion needs it, so no write or watch event follows.
+  scene.setPromoted(true);
+  await scene.passTime(34_000);
+  assert.deepEqual(scene.reached, scene.localPods);
+  await scene.passTime(4_000);
   assert.deepEqual(scene.reached, [WEST_POD]);
 });
 
