@@ -115,10 +115,19 @@ export async function dig(
   type: Query["type"] = "A",
   transport: Query["transport"] = "udp",
 ): Promise<string> {
+  return (await digInOrder(cluster, name, type, transport)).toSorted().join(" ");
+}
+
+/** Like {@link dig}, in the order of the reply. */
+export async function digInOrder(
+  cluster: RunningCluster,
+  name: string,
+  type: Query["type"],
+  transport: Query["transport"] = "udp",
+): Promise<readonly string[]> {
   const server = { host: DEMO_HOST, port: cluster.ports.dns };
   const { rcode, answers } = await queryWithRetries({ server, transport, name, type, timeoutMs: 2_000 });
-  if (answers.length === 0) return `rcode ${rcode}`;
-  return answers.map(showAnswer).sort().join(" ");
+  return answers.length === 0 ? [`rcode ${rcode}`] : answers.map(showAnswer);
 }
 
 /** Repeats a query that timed out, as a stub resolver does: a busy machine can pause a process for seconds. */
