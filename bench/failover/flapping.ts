@@ -75,6 +75,7 @@ export async function flappingCost(delay: Partial<RecoveryDelay>): Promise<Flapp
       familiesInUse: () => [],
       location: { nodeZones: [] },
       namespaceExists: () => true,
+      isNamespaceTerminating: () => false,
     },
     onResolved(changes) {
       for (const imported of changes.values()) {

@@ -53,6 +53,7 @@ async function importAll(clusters: number, services: number): Promise<readonly [
       familiesInUse: () => [],
       location: { nodeZones: [] },
       namespaceExists: () => false,
+      isNamespaceTerminating: () => false,
     },
     onResolved: () => {},
   });

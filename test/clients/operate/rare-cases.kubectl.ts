@@ -28,16 +28,17 @@ const TCP = { name: "http", port: 80 };
 /** Exports a Service that selects the pods of an example. */
 function serve(cluster: RunningCluster, name: string, app: string, spec: object, namespace = "shop"): void {
   const selector = { "app.kubernetes.io/name": app };
-  const service = { apiVersion: "v1", kind: "Service", metadata: { name, namespace } };
-  cluster.api.storage.create("services", { ...service, spec: { selector, ...spec } });
+  const service = { metadata: { name, namespace }, spec: { selector, ...spec } };
+  cluster.api.storage.create("services", service);
   exportService(cluster, name, namespace);
 }
 
 function deploy({ api }: RunningCluster, name: string): void {
   const labels = { "app.kubernetes.io/name": name };
   const template = { metadata: { labels }, spec: { containers: [{ name, image: name }] } };
-  const metadata = { name, namespace: "shop" };
-  api.storage.create("deployments.apps", { metadata, spec: { selector: { matchLabels: labels }, template } });
+  const spec = { selector: { matchLabels: labels }, template };
+  const deployment = { metadata: { name, namespace: "shop" }, spec };
+  api.storage.create("deployments.apps", deployment);
 }
 
 function expectCondition(
@@ -47,7 +48,7 @@ function expectCondition(
   expected: RegExp,
 ): Promise<void> {
   const [namespace = "", name = ""] = service.split("/");
-  return eventually(() => {
+  return eventually(async () => {
     const conditions = api.storage.get(EXPORTS, { namespace, name })?.status?.conditions;
     assert.match(conditions?.find((each) => each.type === type)?.message ?? "", expected);
   });
@@ -210,7 +211,7 @@ test("promote says to keep a stopped primary stopped while its Service cannot be
   using promote = new ShellCommand(
     `exec src/cli/causeway promote shop/cart --to west --force ${CONTEXTS} --timeout 10m --request-timeout 100s`,
   );
-  await eventually(() =>
+  await eventually(async () =>
     assert.match(promote.output, new RegExp(`^Waiting for east.* to follow term 1. ${advice}`, "m")),
   );
 
