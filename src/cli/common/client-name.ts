@@ -20,6 +20,8 @@ export interface ClientName {
 
 /** Also matches `jdbc:postgresql://`, and gRPC's `dns:///`, which `URL` reads as a path. */
 const SCHEME = /^[a-z][\w+.:-]*:\/\/+/;
+/** What follows the port. A list without options, such as `cart.shop,db.shop`, must not be read as its first service. */
+const PATH_OR_OPTIONS = /[/?#;].*|[,\s].*=.*/s;
 /** A target of xDS can name its port, as in `cart.shop:http`. */
 const PORT_NAME = /(?<=\.[^.]*):[a-z][a-z\d-]*$/;
 
@@ -36,7 +38,7 @@ export function splitAddress(text: string): { readonly host: string; readonly po
   const isAddress = /^[^/]*[.:]/.test(lower);
   // A password can have a slash that is not escaped. A path or a property can have an @, but follows a host and a numeric port.
   const authority = lower.replace(SCHEME, "").replace(/^(?![^:@/?#]*(:\d+)?[/?#;,\s])[^@]*(@[^@/?#]*)*@/, "");
-  const address = isAddress ? authority.replace(/[/?#;,\s].*/s, "").replace(PORT_NAME, "") : lower;
+  const address = isAddress ? authority.replace(PATH_OR_OPTIONS, "").replace(PORT_NAME, "") : lower;
   const [, host = "", port] = /^(.*?)\.?(?::(\d{1,5}))?$/s.exec(address) ?? [];
   return { host, port: port === undefined ? undefined : Number(port) };
 }
