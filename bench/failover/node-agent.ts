@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { writeBundle } from "../../deploy/release/bundle.ts";
 import { AgentPod } from "../../test/node-agent/rig/agent-pod.ts";
 import { Namespace } from "../../test/node-agent/rig/namespace.ts";
+import { eventually } from "../../test/support/eventually.ts";
 import { checkFigure } from "../support/goal.ts";
 import { cpuSecondsWithChildrenOf, memoryMibOf } from "../support/process-usage.ts";
 
@@ -15,10 +16,12 @@ const CONNECTIONS = 20_000;
 const RENEW_SECONDS = 30;
 /** Linux keeps the entry of an unanswered handshake for this time. */
 const HANDSHAKE_SECONDS = 120;
+/** About as many as one client can leave behind, with one for each of its source ports. */
+const HANDSHAKES = 28_000;
 
-function track(count: number, options: string): void {
+function track(count: number, options: string, endpoints = ADDRESSES): void {
   const entryOf = (_: unknown, at: number) =>
-    `-d 10.96.0.1 --sport ${2_000 + at} --dport 80 --dst-nat ${ADDRESSES[at % ADDRESSES.length]} ${options}`;
+    `-d 10.96.0.1 --sport ${2_000 + at} --dport 80 --dst-nat ${endpoints[at % endpoints.length]} ${options}`;
   node.track(Array.from({ length: count }, entryOf));
 }
 
@@ -49,8 +52,15 @@ track(CONNECTIONS, "-s 10.1.0.1 --state ESTABLISHED --status SEEN_REPLY --timeou
 await checkCpu("empty list", [], RENEW_SECONDS, 1);
 await checkCpu("1,000 addresses, 20,000 connections", ADDRESSES, RENEW_SECONDS, 15);
 await agent.untilListed(ADDRESSES.length);
-track(ADDRESSES.length, `-s 10.1.0.2 --state SYN_SENT --timeout ${HANDSHAKE_SECONDS}`);
-await checkCpu("the same, with an unanswered handshake for each", ADDRESSES, HANDSHAKE_SECONDS, 15);
-const deleted = Number(agent.lastLog("unanswered handshakes deleted")?.total ?? 0);
-checkFigure("handshakes deleted before they expired", deleted, "", { atLeast: 1 });
-checkFigure("peak of the resident memory", memoryMibOf(pid, "VmHWM"), " MiB", { atMost: 80 });
+const unanswered = `--state SYN_SENT --timeout ${HANDSHAKE_SECONDS}`;
+track(ADDRESSES.length, `-s 10.1.0.2 ${unanswered}`);
+await checkCpu("the same, with an unanswered handshake for each", ADDRESSES, RENEW_SECONDS, 15);
+track(HANDSHAKES, `-s 10.1.0.3 ${unanswered}`);
+await checkCpu("the same, with 28,000 unanswered handshakes", ADDRESSES, RENEW_SECONDS, 15);
+const countDeleted = () => Number(agent.lastLog("unanswered handshakes deleted")?.total ?? 0);
+const all = ADDRESSES.length + HANDSHAKES;
+await eventually(() => countDeleted() === all).catch(() => {}); // The figure reports a miss.
+checkFigure("handshakes deleted before they expired", countDeleted(), "", { atLeast: all });
+track(HANDSHAKES, `-s 10.1.0.4 ${unanswered}`, ["10.3.0.1"]);
+await checkCpu("the same, if their address is not listed", ADDRESSES, RENEW_SECONDS, 15);
+checkFigure("peak of the resident memory", memoryMibOf(pid, "VmHWM"), " MiB", { atMost: 85 });

@@ -1,7 +1,10 @@
 /** The node agent: resets the dead connections of this node's clients to the addresses that the daemon has listed. */
+import { setFlagsFromString } from "node:v8";
 import { messageOf } from "../model/errors.ts";
 import { NODE_AGENT_UNUSABLE_STATUS } from "../model/node-agent.ts";
 import { systemClock } from "../runtime/clock.ts";
+import { EntryDeletion } from "./entry-deletion.ts";
+import { explainConntrackError, explainNftError } from "./kernel-options.ts";
 import { log } from "./log.ts";
 import { ProgramError } from "./programs.ts";
 import { ReceivedList } from "./received-list.ts";
@@ -10,39 +13,48 @@ import { UnansweredHandshakes } from "./unanswered-handshakes.ts";
 import { isInPod, watchList } from "./watch-list.ts";
 
 const TABLE_INTERVAL_MS = 250;
-const HANDSHAKES_INTERVAL_MS = 1_000;
-/** The agent exits after this many failed writes of its table in a row, so that its pod shows the fault. Resets work without `conntrack`. */
-const MAX_FAILURES = 10;
 
 const stop = new AbortController();
 
 async function runAgent(): Promise<void> {
   const list = new ReceivedList(systemClock);
   const table = new ResetTable(systemClock);
-  const handshakes = new UnansweredHandshakes(systemClock);
-  await table.open();
-  await handshakes.findAddresses(); // Shows that `conntrack` works.
+  await table.open().catch(explainNftError);
+  const handshakes = await openHandshakes();
   const tasks = [
     watchList(list, stop.signal),
-    repeat(TABLE_INTERVAL_MS, () => table.update(list.addresses), MAX_FAILURES),
-    repeat(HANDSHAKES_INTERVAL_MS, () => handshakes.delete(list.addresses)),
+    keepUpdating(table, list),
+    ...(handshakes ? [keepDeleting(handshakes, list)] : []),
   ];
   await Promise.all(tasks.map((task) => task.catch(fail)));
   await table.close();
 }
 
-async function repeat(intervalMs: number, step: () => Promise<void>, maxFailures?: number): Promise<void> {
-  let failures = 0;
+async function openHandshakes(): Promise<UnansweredHandshakes | undefined> {
+  const deletion = EntryDeletion.load();
+  if (deletion === undefined) {
+    log("warn", {}, "node:ffi is not available; unanswered handshakes are not deleted");
+    return undefined;
+  }
+  const handshakes = new UnansweredHandshakes(systemClock, deletion);
+  await handshakes.check().catch(explainConntrackError);
+  return handshakes;
+}
+
+async function keepUpdating(table: ResetTable, list: ReceivedList): Promise<void> {
   while (!stop.signal.aborted) {
-    try {
-      await step();
-      failures = 0;
-    } catch (error) {
-      failures += 1;
-      if (failures === maxFailures) throw error;
-      log("warn", { error: messageOf(error) }, "cannot apply the list of failed addresses");
-    }
-    await systemClock.sleep(intervalMs, stop.signal);
+    await table.update(list.addresses);
+    await systemClock.sleep(TABLE_INTERVAL_MS, stop.signal);
+  }
+}
+
+/** A failure does not end the agent, because resets work without deletions. */
+async function keepDeleting(handshakes: UnansweredHandshakes, list: ReceivedList): Promise<void> {
+  const warn = (error: unknown): void =>
+    log("warn", { error: messageOf(error) }, "cannot delete unanswered handshakes");
+  while (!stop.signal.aborted) {
+    await handshakes.delete(list.addresses).catch(warn);
+    await systemClock.sleep(handshakes.pauseMs, stop.signal);
   }
 }
 
@@ -53,6 +65,8 @@ function fail(error: unknown): void {
 }
 
 if (isInPod()) {
+  setFlagsFromString("--no-maglev --no-turbofan"); // These compilers would take 7 MiB on every node.
+  process.removeAllListeners("warning"); // Node would print that `node:ffi` is experimental, between the lines of JSON.
   for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abort());
   await runAgent().catch(fail);
 } else {

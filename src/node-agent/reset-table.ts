@@ -4,6 +4,7 @@ import type { Clock } from "../runtime/clock.ts";
 import { TokenBucket } from "../runtime/token-bucket.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import { log } from "./log.ts";
+import { readOwnAddresses } from "./own-addresses.ts";
 import { runProgram } from "./programs.ts";
 import {
   ALIVE_SECONDS,
@@ -12,20 +13,27 @@ import {
   KEEP_RULES,
   LIST_RESETS,
   REMOVE_RULES,
-  replaceListed,
+  replaceAddresses,
 } from "./rules.ts";
 
 const RENEW_MS = (ALIVE_SECONDS * 1_000) / 3;
 /** After each commit, every `nft` that is reading the node's rules starts again. That of kube-proxy must have time to finish. */
 const COMMITS = { burst: 5, intervalSeconds: 20 } as const;
+/** The agent exits after this many failed writes in a row, so that its pod shows the fault. */
+const MAX_FAILURES = 10;
 
 /** The agent's table in nftables, whose rules reset dead connections. It has rules only while addresses are listed. */
 export class ResetTable {
   readonly #clock: Clock;
   readonly #commits: TokenBucket;
   #listed: readonly string[] = [];
-  /** Undefined if the rules are missing, as after a reload of the node's firewall. */
-  #heartbeat: Heartbeat | undefined;
+  /** The node's addresses that the rules know. */
+  #own: ReadonlySet<string> = new Set();
+  #hasNewOwnAddress = false;
+  /** Also false if another program has removed them, as in a reload of the node's firewall. */
+  #hasRules = false;
+  #heartbeat = new Heartbeat();
+  #failures = 0;
   #renewAtMs = 0;
   /** The last value of the kernel's counters, which start at 0 whenever the rules are added. */
   #counted = 0;
@@ -39,47 +47,65 @@ export class ResetTable {
   /** Removes the rules of an earlier process, and lets the kernel check that it supports them. */
   async open(): Promise<void> {
     await runBatch([REMOVE_RULES]);
-    await runBatch([addRules(new Heartbeat())], "--check");
+    await runBatch([addRules(this.#heartbeat)], "--check");
   }
 
-  /** Must also be called while the addresses stay the same, because the rules need heartbeats. */
+  /**
+   * Must also be called while the addresses stay the same, because the rules need heartbeats.
+   * @throws after {@link MAX_FAILURES} failed writes in a row
+   */
   async update(addresses: readonly string[]): Promise<void> {
-    const isChanged = !isDeepStrictEqual(addresses, this.#listed);
-    if (addresses.length === 0) {
-      if (isChanged) await this.#removeRules();
-      return;
+    try {
+      await this.#apply(addresses);
+    } catch (error) {
+      this.#failures += 1;
+      if (this.#failures === MAX_FAILURES) throw error;
+      log("warn", { error: messageOf(error) }, "cannot apply the list of failed addresses");
     }
-    if ((isChanged || !this.#heartbeat) && this.#commits.hasSome(this.#clock.now())) {
-      await this.#write(addresses);
-      this.#commits.spend(this.#clock.now(), 1);
-    }
-    if (this.#clock.now() >= this.#renewAtMs) await this.#renew(addresses);
   }
 
   async close(): Promise<void> {
     await this.update([]);
     // This batch cannot end with LIST_RESETS, so `nft` may crash. The table that then stays has no hooks.
-    await runProgram("nft", ["--file", "-"], `${DELETE_TABLE}\n`).catch((error: unknown) =>
+    await runProgram("nft", ["--file", "-"], { input: `${DELETE_TABLE}\n` }).catch((error: unknown) =>
       log("warn", { error: messageOf(error) }, "cannot delete the empty table"),
     );
   }
 
+  async #apply(addresses: readonly string[]): Promise<void> {
+    const isChanged = !isDeepStrictEqual(addresses, this.#listed);
+    if (addresses.length === 0) {
+      if (isChanged) await this.#removeRules();
+      return;
+    }
+    const needsWrite = isChanged || this.#hasNewOwnAddress || !this.#hasRules;
+    if (needsWrite && this.#commits.hasSome(this.#clock.now())) await this.#write(addresses);
+    if (this.#clock.now() >= this.#renewAtMs) await this.#renew(addresses);
+  }
+
   async #write(addresses: readonly string[]): Promise<void> {
-    await this.#withRules(() => runBatch([KEEP_RULES, replaceListed(addresses)]));
-    const heartbeat = this.#heartbeat ?? new Heartbeat();
-    if (!this.#heartbeat) {
-      await runBatch([addRules(heartbeat), replaceListed(addresses)]);
+    const own = readOwnAddresses();
+    const sets = [replaceAddresses("listed", addresses), replaceAddresses("own", own)];
+    await this.#withRules(() => runBatch([KEEP_RULES, ...sets]));
+    if (!this.#hasRules) {
+      this.#heartbeat = new Heartbeat();
+      await runBatch([addRules(this.#heartbeat), ...sets]);
       this.#counted = 0;
     }
+    this.#commits.spend(this.#clock.now(), 1);
     this.#setListed(addresses);
-    await heartbeat.send();
-    this.#heartbeat = heartbeat;
+    this.#own = new Set(own);
+    this.#hasNewOwnAddress = false;
+    await this.#heartbeat.send();
+    this.#hasRules = true;
+    this.#failures = 0;
   }
 
   async #removeRules(): Promise<void> {
     await this.#withRules(() => this.#logResets());
     await runBatch([REMOVE_RULES]);
-    this.#heartbeat = undefined;
+    this.#hasRules = false;
+    this.#failures = 0;
     this.#setListed([]);
   }
 
@@ -88,22 +114,24 @@ export class ResetTable {
     this.#renewAtMs = this.#clock.now() + RENEW_MS;
     if (!isDeepStrictEqual(addresses, this.#listed))
       log("warn", {}, "list changes too often; a change waits");
-    // While the removal of an address waits for its commit, the rules must not stay active.
-    if (new Set(this.#listed).isSubsetOf(new Set(addresses)))
-      await this.#withRules((heartbeat) => heartbeat.send());
-    if (!this.#heartbeat) return;
+    // This finds a new address before a connection to it is old enough for a reset.
+    this.#hasNewOwnAddress = !readOwnAddresses().every((address) => this.#own.has(address));
+    // While a change that prevents resets waits for its commit, the rules must not stay active.
+    if (!this.#hasNewOwnAddress && new Set(this.#listed).isSubsetOf(new Set(addresses)))
+      await this.#withRules(() => this.#heartbeat.send());
+    if (!this.#hasRules) return;
     await this.#logResets().catch((error: unknown) =>
       log("warn", { error: messageOf(error) }, "cannot count the resets"),
     );
   }
 
   /** Runs a step unless the rules are missing. If it fails, they count as missing. */
-  async #withRules(step: (heartbeat: Heartbeat) => Promise<unknown>): Promise<void> {
+  async #withRules(step: () => Promise<unknown>): Promise<void> {
     try {
-      if (this.#heartbeat) await step(this.#heartbeat);
+      if (this.#hasRules) await step();
     } catch (error) {
       log("warn", { error: messageOf(error) }, "cannot use the table; replacing it");
-      this.#heartbeat = undefined;
+      this.#hasRules = false;
     }
   }
 
@@ -124,7 +152,17 @@ export class ResetTable {
   }
 }
 
-/** The kernel applies all commands or none. */
-function runBatch(commands: readonly string[], ...flags: readonly string[]): Promise<string> {
-  return runProgram("nft", [...flags, "--file", "-"], [...commands, LIST_RESETS, ""].join("\n"));
+/**
+ * The kernel applies all commands or none.
+ * @returns the listing of the counters
+ */
+export async function runBatch(commands: readonly string[], ...flags: readonly string[]): Promise<string> {
+  const lines: string[] = [];
+  const onLine = (line: string): boolean => {
+    lines.push(line);
+    return true;
+  };
+  const input = [...commands, LIST_RESETS, ""].join("\n");
+  await runProgram("nft", [...flags, "--file", "-"], { input, onLine });
+  return lines.join("\n");
 }

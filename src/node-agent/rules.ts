@@ -34,8 +34,8 @@ function rulesOf({ ip, type, ttl }: Family): string {
   // With IPVS, a packet passes the hooks before and after its translation. It must not look like a retransmission.
   const connection = `ct original ${ip} saddr . tcp sport . ct original ${ip} daddr`;
   const toListed = `ct reply ${ip} saddr @listed_${ip} ct direction original`;
-  // From a pod's kind of device, not yet routed, and not to a node port.
-  const fromLocalPod = `meta iifkind { "veth", "bridge" } ${ip} ${ttl} { 64, 127, 255 } fib daddr . iif type != local`;
+  // From a pod's kind of device, not yet routed, and not to a node port. Several kernels lack `fib`, so a set has the node's addresses.
+  const fromLocalPod = `meta iifkind { "veth", "bridge" } ${ip} ${ttl} { 64, 127, 255 } ${ip} daddr != @own_${ip}`;
   return `
   # Ports of listed addresses that have sent something.
   set active_${ip} { type ${type} . inet_service; ${expiringAfter(WAIT_SECONDS)} }
@@ -63,8 +63,8 @@ function rulesOf({ ip, type, ttl }: Family): string {
   }
   chain output_${ip} {
     type filter hook output priority -140;
-    # IPVS also sends forwarded packets through this hook.
-    ${toListed} fib saddr type local goto request_${ip}
+    # IPVS also sends forwarded packets through this hook. Only packets of the node's own sockets have a user.
+    ${toListed} meta skuid >= 0 goto request_${ip}
   }`;
 }
 
@@ -72,6 +72,7 @@ function rulesOf({ ip, type, ttl }: Family): string {
 const DECLARE_SETS = `table ${TABLE} {
   set resets { type nf_proto; flags dynamic; size ${FAMILIES.length}; }
   ${inEachFamily(({ ip, type }) => `set listed_${ip} { type ${type}; }`)}
+  ${inEachFamily(({ ip, type }) => `set own_${ip} { type ${type}; }`)}
 }`;
 
 export const DELETE_TABLE = `add table ${TABLE}\ndelete table ${TABLE}`;
@@ -96,6 +97,13 @@ table ${TABLE} {
 }`;
 }
 
+/** Only for `nft --check`. */
+export function addTrialRule(rule: string): string {
+  return `${REMOVE_RULES}
+add chain ${TABLE} trial { type filter hook output priority 0; }
+add rule ${TABLE} trial ${rule}`;
+}
+
 /** Fails if another program has deleted the table. */
 export const KEEP_RULES = `${DECLARE_SETS}\nflush chain ${TABLE} present`;
 
@@ -106,9 +114,9 @@ export const KEEP_RULES = `${DECLARE_SETS}\nflush chain ${TABLE} present`;
 export const LIST_RESETS = `list set ${TABLE} resets`;
 
 /** @param addresses must have been parsed */
-export function replaceListed(addresses: readonly string[]): string {
+export function replaceAddresses(name: "listed" | "own", addresses: readonly string[]): string {
   return inEachFamily(({ family, ip }) => {
-    const set = `${TABLE} listed_${ip}`;
+    const set = `${TABLE} ${name}_${ip}`;
     const elements = addresses.filter((address) => familyOf(address) === family).join();
     return `flush set ${set}\n${elements && `add element ${set} { ${elements} }`}`;
   });

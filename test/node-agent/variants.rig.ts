@@ -1,7 +1,7 @@
 import { describe, test } from "node:test";
 import type { Variant } from "./rig/network.ts";
 import { play } from "./rig/play.ts";
-import { DEAD, SEEN_TWICE, stoppedBy, WRONG } from "./rig/scenes.ts";
+import { DEAD, NEW_ADDRESS, SEEN_TWICE, stoppedBy, WRONG } from "./rig/scenes.ts";
 
 const VARIANTS: Readonly<Record<string, Variant>> = {
   "behind a bridge": { hasBridge: true },
@@ -15,6 +15,7 @@ describe("node agent", { concurrency: 4 }, () => {
     test(`wrong, ${name}`, (t) => play(t, WRONG, variant));
   }
   test("a packet that passes the rules twice is no retransmission", (t) => play(t, SEEN_TWICE));
+  test("a node port at a new address of the node is left alone", (t) => play(t, NEW_ADDRESS));
   for (const signal of ["SIGKILL", "SIGSTOP"] as const)
     test(`resets nothing 10 s after ${signal}`, (t) => play(t, stoppedBy(signal)));
 });

@@ -59,7 +59,7 @@ export class Namespace {
   }
 
   /** Changes a setting that each network namespace has of its own. */
-  set(name: string, value: number): void {
+  set(name: string, value: number | string): void {
     this.inside(() => writeFileSync(`/proc/sys/net/${name}`, String(value)));
   }
 

@@ -46,6 +46,8 @@ export const FORWARDED = { nodePort: 30, routed: 31, tunnel: 32 } as const;
 /** The replies of these servers can bypass the node, so it neither masquerades their connections nor drops invalid packets. */
 export const BYPASSING = [40, 41, 42, 43, 44] as const;
 export const NODE_PORT = 30_080;
+/** An address that the node gets during a scene, in the subnet `outside`. */
+export const LATER_ADDRESS = 9;
 /** A second address of the pod. */
 export const NEIGHBOUR = 3;
 
@@ -125,6 +127,10 @@ export class Network {
 
   dropOnNode(matches: readonly string[]): void {
     this.node.nft(...matches.map((match) => `add rule inet filter forward ${match} drop`));
+  }
+
+  addLaterAddress(): void {
+    this.node.ip(...assign("to-outside", "outside", LATER_ADDRESS));
   }
 
   bypassNode(servers: readonly number[]): void {

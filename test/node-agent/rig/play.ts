@@ -21,6 +21,8 @@ export interface Case {
   /** Whether it connects to the server's address, as with a headless name. Default: to the ClusterSet IP. */
   readonly isDirect?: true;
   readonly port?: number;
+  /** The node's address for a node port. Default: 1. */
+  readonly nodeHost?: number;
   /** Default: the pod. */
   readonly from?: "node" | "outside" | "deleted";
   readonly isNeighbour?: true;
@@ -111,7 +113,7 @@ class Stage implements Disposable {
     const { family, server, isDirect, isNeighbour, from, port = PORT, client } = run;
     const host =
       port === NODE_PORT
-        ? family.address("outside", 1)
+        ? family.address("outside", run.nodeHost ?? 1)
         : family.address(isDirect ? "primary" : "services", server);
     const source = from === undefined && { localAddress: family.address("pod", isNeighbour ? NEIGHBOUR : 2) };
     const connection = new Connection(this.network[from ?? "pod"], { host, port, ...source });

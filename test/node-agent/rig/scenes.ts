@@ -11,7 +11,16 @@ import {
   uploadWithoutMemory,
   withKeepalive,
 } from "./clients.ts";
-import { BYPASSING, FAMILIES, FORWARDED, matching, NEIGHBOUR, NODE_PORT, SERVERS } from "./network.ts";
+import {
+  BYPASSING,
+  FAMILIES,
+  FORWARDED,
+  LATER_ADDRESS,
+  matching,
+  NEIGHBOUR,
+  NODE_PORT,
+  SERVERS,
+} from "./network.ts";
 import { type Case, type Scene, SECOND_PORT } from "./play.ts";
 
 const idle = idleUntil(25);
@@ -165,6 +174,16 @@ export const SEEN_TWICE: Scene = {
       ),
   },
   cases: [{ name: "an idle client", client: idleUntil(6), server: 10, expected: "works" }],
+};
+
+/** The node gets another address after the agent has written its rules. Then the listed servers die. */
+export const NEW_ADDRESS: Scene = {
+  seconds: 30,
+  steps: { 6: (network) => network.addLaterAddress(), 9: (network) => network.drop(SERVERS) },
+  cases: [
+    { ...FORWARDED_CASES[0]!, nodeHost: LATER_ADDRESS, connectsAt: 7, expected: "waits" },
+    { name: "a client in a pod", client: busy, server: 10, connectsAt: 7, expected: "is reset" },
+  ],
 };
 
 /** The agent gets a signal in a power loss. The client's retransmission that would be reset comes about 11 s later. */
