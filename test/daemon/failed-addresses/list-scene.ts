@@ -32,12 +32,14 @@ export class ListScene implements AsyncDisposable {
   readonly network = new Network(this.clock, seededRandom("network"));
   /** The requests for the ConfigMap. */
   readonly requests: { readonly verb: string; readonly atMs: number }[] = [];
+  /** The size of all versions of the ConfigMap's data, which each node receives. */
+  sentBytes = 0;
+  data: JsonObject = {};
   isRefusing = false;
   daemon: SimulatedDaemon | undefined;
   readonly #options: Options;
   readonly #exports = new Map<ClusterId, Map<ServiceName, ServiceExportState>>();
   readonly #unreachableSince = new Map<ClusterId, number>();
-  #configMap: JsonObject = {};
 
   static async start(options: Options = {}): Promise<ListScene> {
     const scene = new ListScene(options);
@@ -57,8 +59,12 @@ export class ListScene implements AsyncDisposable {
       this.requests.push({ verb, atMs: this.clock.now() });
       if (this.isRefusing || namespace !== "agent" || name !== FAILED_ADDRESSES_NAME)
         return { status: 403, body: {} };
-      if (verb === "patch") this.#configMap = body;
-      return { status: 200, body: this.#configMap };
+      if (verb === "patch") {
+        const merged = Object.entries({ ...this.data, ...fields(body.data) });
+        this.data = Object.fromEntries(merged.filter(([, value]) => value !== null));
+        this.sentBytes += JSON.stringify(this.data).length;
+      }
+      return { status: 200, body: { data: this.data } };
     };
   }
 
@@ -112,13 +118,17 @@ export class ListScene implements AsyncDisposable {
     return repair;
   }
 
+  get listed(): readonly string[] {
+    return text(this.data.addresses).match(/\S+/g) ?? [];
+  }
+
   pass(seconds: number): Promise<void> {
     return this.clock.advance(seconds * 1_000);
   }
 
   async expectAfter(seconds: number, addresses: readonly string[]): Promise<void> {
     await this.pass(seconds);
-    assert.equal(text(fields(this.#configMap.data).addresses), addresses.join("\n"));
+    assert.equal(text(this.data.addresses), addresses.join("\n"));
   }
 
   async expectNoWrite(): Promise<void> {
