@@ -17,7 +17,7 @@ function clusterWith(name: DataPlane): Promise<FakeCluster> {
 
 test("check counts the nodes of the agent, and warns if the DaemonSet or the daemon's setting is missing", async () => {
   await using cluster = await clusterWith("kube-proxy");
-  cluster.answer("/daemonsets/", READY);
+  cluster.answer("/daemonsets/causeway-node-agent", READY);
   await check(1, /! NodeAgent: .* lacks the setting.*\n +repair: .* install --node-agent on/);
   const containers = [{ args: ["--node-agent-namespace=causeway-node-agent"] }];
   cluster.answer("/deployments/causeway", { spec: { template: { spec: { containers } } } });
@@ -46,15 +46,17 @@ test("check names the nodes on which the agent fails or has an old kernel", asyn
 });
 
 test("check warns of a data plane that bypasses the agent", async () => {
-  for (const [dataPlane, name] of [
+  for (const [dataPlane, name, sign] of [
     ["cilium", "Cilium"],
     ["ovn-kubernetes", "OVN"],
-    ["kube-proxy", "Calico"],
+    ["kube-proxy", "Calico", "felixconfigurations"],
+    ["kube-proxy", "Antrea", "kube-system/daemonsets/antrea-agent"],
+    ["kube-proxy", "kube-ovn", "kube-system/daemonsets/kube-ovn-cni"],
   ] as const) {
     await using cluster = await clusterWith(dataPlane);
     cluster.answer("/configmaps/causeway", SETTINGS);
     cluster.answer("get daemonset", READY);
-    cluster.answer("felixconfigurations", { spec: { bpfEnabled: true } });
+    if (sign) cluster.answer(sign, { spec: { bpfEnabled: true } });
     await check(1, new RegExp(`no effect of the node agent: ${name}.*\n +repair: .* --node-agent off`));
   }
 });
