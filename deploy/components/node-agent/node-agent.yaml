@@ -101,6 +101,14 @@ spec:
       hostNetwork: true
       nodeSelector:
         kubernetes.io/os: linux
+      # Fargate and virtual nodes run no DaemonSets, so a pod would stay Pending there.
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
+                  - {key: eks.amazonaws.com/compute-type, operator: NotIn, values: [fargate]}
+                  - {key: type, operator: NotIn, values: [virtual-kubelet]}
       # Clients can run on any node.
       tolerations:
         - operator: Exists

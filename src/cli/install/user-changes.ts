@@ -72,8 +72,8 @@ function merge(base: unknown, live: unknown, next: unknown, path: string, kept: 
   // The user has added a probe before it became a default. With the handlers of both, it would be invalid.
   if (base === undefined && live !== undefined && path.endsWith("Probe"))
     return merge(next, live, next, path, kept);
-  // The user may have set an annotation of the pods before it had a default.
-  if (base === undefined && path.endsWith(".annotations"))
+  // The user may have set an annotation or an affinity of the pods before it had a default.
+  if (base === undefined && /\.(annotations|affinity)$/.test(path))
     return merge(next, { ...fields(next), ...fields(live) }, next, path, kept);
   if (base === undefined) return next;
   // `install` chooses the image, and starts a Deployment that is scaled to zero.

@@ -112,3 +112,15 @@ test("keepUserChanges keeps an annotation of the pods that the user has set befo
   );
   assert.deepEqual(merged.object.spec, specWith({ a: "mine", b: "default" }));
 });
+
+test("keepUserChanges keeps a node affinity that the user has set before it had a default", () => {
+  const specWith = (term?: string) => ({
+    template: { spec: term ? { affinity: { nodeAffinity: { required: { terms: [term] } } } } : {} },
+  });
+  const object = { apiVersion: "apps/v1", kind: "DaemonSet", metadata: { name: "causeway-node-agent" } };
+  const installed = keepUserChanges({ ...object, spec: specWith() }, undefined).object;
+  const upgrade = (term?: string) =>
+    keepUserChanges({ ...object, spec: specWith("default") }, { ...installed, spec: specWith(term) }).object
+      .spec;
+  assert.deepEqual([upgrade("mine"), upgrade()], [specWith("mine"), specWith("default")]);
+});

@@ -20,6 +20,7 @@ const PODS = [
   "Job/causeway-uninstall",
   "Pod/causeway-test",
 ];
+const AGENT = "DaemonSet/causeway-node-agent";
 /** For these values, null removes the default, as in other charts. */
 const REMOVABLE =
   /^(resources|podLabels|gossip\.advertise|dashboards\.labels|(auxiliaryPods|nodeAgent)\.resources)$/;
@@ -91,6 +92,33 @@ test("null still removes the default resources, pod labels and advertised addres
   assert.deepEqual(Object.keys(fieldOf(pod, "spec.containers.0.resources") as object), ["requests"]);
   assert.deepEqual(fieldOf(pod, "metadata.labels"), { "app.kubernetes.io/name": "causeway" });
   assert.doesNotMatch(JSON.stringify(objectOf(objects, "ConfigMap/causeway")), /advertise/);
+});
+
+test("the node agent has its default resources with the reused values of 0.7.0, unless null removes them", async () => {
+  // With --reuse-values, Helm replaces the values of the new chart by those of the release.
+  using chart = mkdtempDisposableSync(`${tmpdir()}/causeway-reused-`);
+  cpSync("deploy/charts/causeway", chart.path, { recursive: true, dereference: true });
+  const released = execFileSync("git", ["show", "76f3d8ab:deploy/charts/causeway/values.yaml"]);
+  writeFileSync(`${chart.path}/values.yaml`, released);
+  const agentWith = async (values: object, options = {}) =>
+    podOf(await render(helm, { nodeAgent: { enabled: true, ...values } }, options), AGENT);
+  const values = { createNamespace: false, priorityClassName: "high", nodeSelector: { clients: "yes" } };
+  assert.deepEqual(
+    fieldOf(await agentWith(values, { chart: chart.path }), "spec"),
+    fieldOf(await agentWith(values), "spec"),
+  );
+  assert.deepEqual(fieldOf(await agentWith({ resources: null }), "spec.containers.0.resources"), {});
+});
+
+test("the node agent stays off Fargate and virtual nodes, unless its affinity has other terms", async () => {
+  const termsWith = async (affinity: object) => {
+    const objects = await render(helm, { nodeAgent: { enabled: true, affinity } });
+    return JSON.stringify(fieldOf(podOf(objects, AGENT), "spec.affinity.nodeAffinity"));
+  };
+  assert.match(await termsWith({}), /"NotIn","values":\["fargate"\].*"NotIn","values":\["virtual-kubelet"\]/);
+  const nodeSelectorTerms = [{ matchExpressions: [{ key: "clients", operator: "Exists" }] }];
+  const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } };
+  assert.equal(await termsWith({ nodeAffinity }), JSON.stringify(nodeAffinity));
 });
 
 test("labels and annotations are merged without duplicate keys, and never change a selector", async () => {

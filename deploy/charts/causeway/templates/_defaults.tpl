@@ -4,7 +4,13 @@ calls this first, because Helm defines no order for them. files/defaults.yaml is
 */}}
 {{- define "causeway.applyDefaults" }}
 {{- include "causeway.dropNulls" .Values }}
-{{- include "causeway.fillDefaults" (list .Values (.Files.Get "files/defaults.yaml" | fromYaml)) }}
+{{- $defaults := .Files.Get "files/defaults.yaml" | fromYaml }}
+{{- /* With --reuse-values, a release from before the node agent has none of its defaults. Its resources are missing, not removed. */}}
+{{- $agent := .Values.nodeAgent | default dict }}
+{{- if not (dig "nodeSelector" "kubernetes.io/os" "" $agent) }}
+  {{- $_ := set .Values "nodeAgent" (merge $agent (pick $defaults.nodeAgent "resources")) }}
+{{- end }}
+{{- include "causeway.fillDefaults" (list .Values $defaults) }}
 {{- end }}
 
 {{- define "causeway.dropNulls" }}

@@ -6,7 +6,7 @@
   {{- $pod := .spec.template }}
   {{- $_ := set $pod.metadata "labels" (include "causeway.podLabels" (list $ .metadata.name) | fromYaml) }}
   {{- $_ := set $pod.metadata "annotations" $.Values.auxiliaryPods.podAnnotations }}
-  {{- range $key, $value := merge (pick $agent "nodeSelector" "priorityClassName") (pick $.Values "imagePullSecrets") }}
+  {{- range $key, $value := merge (pick $agent "nodeSelector" "affinity" "priorityClassName") (pick $.Values "imagePullSecrets") }}
     {{- if $value }}{{ $_ := set $pod.spec $key $value }}{{ end }}
   {{- end }}
   {{- $container := first $pod.spec.containers }}
