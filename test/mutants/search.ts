@@ -22,7 +22,12 @@ export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
     "kubernetes/restore/restore-records",
     "kubernetes/service-import/{copies-and-pruning,failed-writes,foreign-objects,repairs,restarts,slice-check}",
   ],
-  "src/resolve/attach/*.ts": ["resolve/attach/*", "resolve/duplicate-endpoints", "daemon/return{,-advice}"],
+  "src/resolve/attach/*.ts": [
+    "resolve/attach/*",
+    "resolve/duplicate-endpoints",
+    "daemon/return{,-advice}",
+    "kubernetes/attached-service/headless-services",
+  ],
   "src/resolve/return/*.ts": ["resolve/return/*", "daemon/{return,histories,pipeline/stored-recoveries}"],
   "src/resolve/selection/*.ts": [
     "resolve/selection/!(primary)",

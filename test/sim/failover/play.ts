@@ -8,6 +8,7 @@ import { QUIET_STEPS, QuietWorld } from "./day/quiet-world.ts";
 import { playIsolation } from "./isolation/isolation-world.ts";
 import { checkLaws } from "./laws/laws.ts";
 import { compareLosses } from "./load-world.ts";
+import { NAME_STEPS, NamesWorld } from "./names-world.ts";
 import { PathWorld } from "./path-world.ts";
 import { SLOW_STEPS, SlowWorld } from "./slow-writes/slow-world.ts";
 import { drawSetup, TERM_STEPS, TermWorld } from "./terms/term-world.ts";
@@ -32,6 +33,7 @@ export const WORLDS = {
     await play(seed, new SlowWorld(`slow ${seed}`, dataPlane), SLOW_STEPS);
   },
   clients: (seed, dataPlane) => play(seed, new ClientWorld(`clients ${seed}`, dataPlane), CLIENT_STEPS),
+  names: (seed, dataPlane) => play(seed, new NamesWorld(`names ${seed}`, dataPlane), NAME_STEPS),
   paths: (seed) => play(seed, new PathWorld(`paths ${seed}`), PATH_STEPS),
   probes: (seed) => play(seed, new PathWorld(`probes ${seed}`, true), PATH_STEPS),
   load: (seed) => compareLosses(`load ${seed}`),
