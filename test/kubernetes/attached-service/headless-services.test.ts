@@ -236,6 +236,14 @@ for (const [what, change, problems] of [
     assert.deepEqual(await recordsOf(world), ALL_NAMES);
   });
 
+test("a Service with a ClusterIP fails over beside one that lists all pods of the same import", async () => {
+  await using world = await stretched(ALL_PODS);
+  putService(world, ATTACH, { ...WITH_CLUSTER_IP, selector: {} }, "client");
+  world.setPeerState(WEST, "unreachable");
+  assert.deepEqual(await recordsOf(world), ALL_NAMES);
+  assert.deepEqual(await recordsOf(world, "client"), [`db-0 ${OWN}`, `db-2 ${IN_NORTH}`]);
+});
+
 test("all-pods is critical once every listed pod has failed", async () => {
   await using world = await stretched(ALL_PODS);
   setOwnPods(world);
