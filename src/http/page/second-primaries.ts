@@ -17,7 +17,7 @@ export function withSecondPrimaries(overview: Overview, found: readonly Problem[
   const [title = headline.title] = listEffects(incident, self.cluster);
   const sentences = [...(headline.level === "ok" ? [] : [`${headline.title}.`]), ...headline.sentences];
   // Leave out the daemon's own steps for a primary. It does not know of the other one, so they could lead to a third promotion.
-  const others = problems.map(({ primarySteps: _, ...group }) => group);
+  const others = problems.map((group) => ({ ...group, primarySteps: [] }));
   return {
     ...overview,
     headline: { ...headline, level: incident.severity, title, sentences },
