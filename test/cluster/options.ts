@@ -18,6 +18,7 @@ export interface Round extends ClustersOptions {
  * - `replicas`: tests that need a cluster with several replicas of its daemon.
  * - `bare`: tests that install Causeway themselves. Each file gets new clusters.
  * - `sites`: the test of two sites with the same ranges and a tunnel. It installs Causeway itself.
+ * - `overlay`: the tests of masquerading and NetworkPolicies. They install Causeway themselves.
  * - `situations`: outages as `causeway status`, the page, alerts and logs show them. They need three clusters.
  * - `failures`: the connections that clients lose in each kind of failure. The test installs Causeway itself.
  * - `api`: tests of the embedded API server and of the Kubernetes controllers, which must pass with a real API server, too.
@@ -31,6 +32,7 @@ export type SuiteName =
   | "replicas"
   | "bare"
   | "sites"
+  | "overlay"
   | "situations"
   | "failures"
   | "api"
@@ -63,6 +65,8 @@ export const FAILURES_FILE = "every-failure.cluster.ts";
 /** The folder of the tests that need `--sites`, and the one that runs by default. */
 export const SITES_FOLDER = "networks/";
 export const SITES_FILE = "two-sites.bare.ts";
+/** The folder of the tests that need `--overlay`. */
+export const OVERLAY_FOLDER = "policies/";
 /** Environment variable that is set for the tests with `--untimed`. */
 export const UNTIMED_VARIABLE = "CAUSEWAY_UNTIMED";
 /** Default of `--nodes`. A daemon would refuse to start with an unknown variable that begins with `CAUSEWAY_`. */
@@ -89,6 +93,7 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --situations     test what status, page, alerts and logs show during outages, with three clusters; needs chromium and prometheus
   --failures       apply each kind of failure under client load, and print lost connections and times
   --sites          like --bare, but with the same ranges and NAT between the clusters; the tests connect them by WireGuard
+  --overlay        like --bare, but with the pod network of k3s: VXLAN, masquerading and NetworkPolicies; needs ipset
   --untimed        with --failures or --sites, leave out the time limits, but no other check; for busy machines
   --api            start only one API server, and run the tests of the embedded API server and of the Kubernetes
                    controllers against it
@@ -118,7 +123,12 @@ export function readOptions(argv: readonly string[]): Options | undefined {
   if (values.help === true) return undefined;
   values.failures ||= positionals.some((file) => file.endsWith(FAILURES_FILE));
   values.sites ||= positionals.some((file) => file.includes(`cluster/${SITES_FOLDER}`));
-  values.bare ||= values.sites;
+  values.overlay ||= positionals.some((file) => file.includes(`cluster/${OVERLAY_FOLDER}`));
+  values.bare ||= values.sites || values.overlay;
+  if (values.overlay && (values.sites || values.failures || values.nodes === "real" || values.families !== "ipv4"))
+    throw new HarnessError("--overlay cannot be combined with --sites, --failures, --nodes real or --families", {
+      isUsageError: true,
+    });
   if (
     values.sites &&
     (values.failures || values.reverse || values.clusters === "1" || values.families !== "ipv4")
@@ -143,6 +153,7 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     ...(values.failures && { isForFailures: true }),
     ...(values.sites && { hasSites: true }),
     ...(nodes !== undefined && { hasRealNodes: readNodes(nodes, values.bare) }),
+    ...(values.overlay && { hasOverlay: true, hasRealNodes: false }),
     suites: suitesOf(values),
   };
   const rounds = values.all ? allRounds(round) : [values.api ? apiRound(round) : round];
@@ -192,11 +203,13 @@ function suitesOf({
   quick,
   bare,
   sites,
+  overlay,
   situations,
   failures,
 }: ReturnType<typeof parse>["values"]): SuiteName {
   if (failures) return "failures";
   if (sites) return "sites";
+  if (overlay) return "overlay";
   if (bare) return "bare";
   if (situations) return "situations";
   if (replicas) return "replicas";
@@ -264,6 +277,7 @@ function parse(argv: readonly string[]) {
         "no-daemons": { type: "boolean", default: false },
         bare: { type: "boolean", default: false },
         sites: { type: "boolean", default: false },
+        overlay: { type: "boolean", default: false },
         nodes: { type: "string" },
         only: { type: "string" },
         logs: { type: "string" },

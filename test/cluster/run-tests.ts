@@ -7,6 +7,7 @@ import { log, seconds } from "./log.ts";
 import {
   describeRound,
   FAILURES_FILE,
+  OVERLAY_FOLDER,
   type Options,
   type Round,
   SITES_FILE,
@@ -127,7 +128,8 @@ export function planRuns(options: Options): readonly (readonly [Round, Options])
 
 function filesOf(suites: SuiteName): readonly string[] {
   if (suites === "bare")
-    return find(["*/*.bare.ts"]).filter((file) => !file.startsWith(FOLDER + SITES_FOLDER));
+    return find(["*/*.bare.ts"]).filter((file) => ![SITES_FOLDER, OVERLAY_FOLDER].some((folder) => file.startsWith(FOLDER + folder)));
+  if (suites === "overlay") return find([`${OVERLAY_FOLDER}*.bare.ts`]);
   if (suites === "sites") return find([SITES_FOLDER + SITES_FILE]);
   if (suites === "conformance") return find(CONFORMANCE.map((name) => `services/${name}.cluster.ts`));
   if (suites === "quick") return find([...PARALLEL_FILES].map((name) => `services/${name}`));

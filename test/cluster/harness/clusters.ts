@@ -7,6 +7,7 @@ import type { ClusterFacts, Facts } from "./facts.ts";
 import { buildImages } from "./images.ts";
 import { mergeKubeconfigs } from "./kubeconfig.ts";
 import { createNetwork } from "./network.ts";
+import { findPolicyController } from "./overlay.ts";
 import { ManagedProcess } from "./processes.ts";
 import { addSystemImages } from "./real-nodes/system-images.ts";
 import type { Run } from "./runs.ts";
@@ -54,6 +55,7 @@ export async function startClusters(
   );
   const images = join(folder, "images");
   if (options.isBare) await buildImages(images, programs);
+  if (options.hasOverlay) await findPolicyController(signal);
   const { hasRealNodes = false } = options;
   const network = parts.use(
     await (options.hasSites

@@ -6,7 +6,7 @@ import { versionOf } from "../programs/programs.ts";
 import { waitFor } from "../wait.ts";
 import { DAEMON_DNS_PORT } from "./daemon.ts";
 import type { Site } from "./site.ts";
-import { type ClusterPlan, hostPort } from "./topology.ts";
+import { type ClusterPlan, hostPort, kubeDnsAddress, nameServerOf } from "./topology.ts";
 
 /** On this port, CoreDNS answers multicluster names itself, for comparison with the daemon. */
 export const COREDNS_MULTICLUSTER_PORT = 1153;
@@ -39,6 +39,8 @@ export async function deployCoreDns(site: Site, signal: AbortSignal): Promise<vo
   await site.apply("coredns-role", role());
   const manifests = readFileSync(new URL("coredns.yaml", import.meta.url), "utf8")
     .replace("NODE", site.plan.nodes[0].name)
+    .replace("CLUSTER_IP", site.plan.hasOverlay ? kubeDnsAddress(site.plan) : '""')
+    .replace("HOST_NETWORK", String(!site.plan.hasOverlay))
     .replace("VERSION", await versionOf(site.programs.coredns, ["-version"]));
   await site.kubectl(["create", "-f", site.write("coredns.yaml", manifests)]);
   await waitFor(`the CoreDNS of ${site.plan.id}`, () => checkReady(site), {
@@ -49,7 +51,7 @@ export async function deployCoreDns(site: Site, signal: AbortSignal): Promise<vo
 
 function checkReady(site: Site): Promise<string> {
   const name = "kubernetes.default.svc.cluster.local.";
-  return site.runInside(["nslookup", "-timeout=1", name, site.address]);
+  return site.runInside(["nslookup", "-timeout=1", name, nameServerOf(site.plan)]);
 }
 
 function corefile(site: Site, version: string, reverseZones: readonly string[]): string {

@@ -1,5 +1,5 @@
 # CoreDNS with the names that kubeadm uses, and without an upstream server. It uses the network of the first node, whose address is
-# the name server of all pods.
+# the name server of all pods. In a cluster with an overlay, it is an ordinary pod behind its Service, so NetworkPolicies select it.
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: coredns, namespace: kube-system}
@@ -22,6 +22,7 @@ apiVersion: v1
 kind: Service
 metadata: {name: kube-dns, namespace: kube-system, labels: {k8s-app: kube-dns}}
 spec:
+  clusterIP: CLUSTER_IP
   selector: {k8s-app: kube-dns}
   ports:
     - {name: dns, port: 53, protocol: UDP}
@@ -39,7 +40,7 @@ spec:
     spec:
       serviceAccountName: coredns
       nodeName: NODE
-      hostNetwork: true
+      hostNetwork: HOST_NETWORK
       containers:
         - name: coredns
           image: registry.example/coredns:vVERSION

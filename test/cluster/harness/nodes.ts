@@ -1,8 +1,9 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "../wait.ts";
+import { POD_BRIDGE } from "./overlay.ts";
 import type { Site } from "./site.ts";
-import type { NodePlan } from "./topology.ts";
+import { type NodePlan, nameServerOf } from "./topology.ts";
 
 const READY_WITHIN_MS = 90_000;
 
@@ -42,7 +43,8 @@ function startNode(site: Site, node: NodePlan): AsyncDisposable {
       `--tls-private-key-file=${join(site.folder, "api.key")}`,
       `--folder=${folder}`,
       `--images=${site.images}`,
-      `--name-server=${site.address}`,
+      `--name-server=${nameServerOf(site.plan)}`,
+      ...(site.plan.hasOverlay ? [`--bridge=${POD_BRIDGE}`] : []),
       `--label=topology.kubernetes.io/region=${site.plan.region}`,
       `--label=topology.kubernetes.io/zone=${node.zone}`,
       ...node.addresses.map((address) => `--address=${address}`),

@@ -71,6 +71,7 @@ func run() error {
 	key := flag.String("tls-private-key-file", "", "its key")
 	folder := flag.String("folder", "", "folder for the logs of containers")
 	images := flag.String("images", "", "folder with a JSON file for each image")
+	bridge := flag.String("bridge", "", "bridge to which the pods are connected; default: a route for each pod")
 	flag.Var(&addresses, "address", "address of the node; once for each IP family")
 	flag.Var(&podCIDRs, "pod-cidr", "range of pod addresses; once for each IP family")
 	flag.Var(&labels, "label", "KEY=VALUE of the node")
@@ -86,7 +87,7 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	network, err := newNetwork(podCIDRs)
+	network, err := newNetwork(podCIDRs, *bridge)
 	if err != nil {
 		return err
 	}

@@ -71,6 +71,7 @@ export const CLUSTER_API_MODULE = fileURLToPath(new URL("cluster-api/", import.m
 export const CERT_MANAGER_MODULE = fileURLToPath(new URL("cert-manager/", import.meta.url));
 export const KARMADA_FLEET_MODULE = fileURLToPath(new URL("karmada-fleet/", import.meta.url));
 export const FLUX_MODULE = fileURLToPath(new URL("flux/", import.meta.url));
+const KUBE_ROUTER_MODULE = fileURLToPath(new URL("kube-router/", import.meta.url));
 const POOLS_MODULE = fileURLToPath(new URL("../pools/programs/go/", import.meta.url));
 const GROUPS = {
   kubernetes: {
@@ -95,6 +96,7 @@ const GROUPS = {
   },
   node: { name: "node", module: NODE_MODULE, packages: ["."] },
   pools: { name: "pools", module: POOLS_MODULE, packages: ["."] },
+  "kube-router": { name: "kube-router", module: KUBE_ROUTER_MODULE, packages: ["."] },
   "cert-manager": { name: "cert-manager", module: CERT_MANAGER_MODULE, packages: ["."] },
   "cluster-api": {
     name: "cluster-api",
