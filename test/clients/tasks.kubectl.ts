@@ -51,7 +51,8 @@ test("the API accepts the drains that commands.md sets with kubectl", async () =
 
 test("the NetworkPolicy of production.md contains the addresses that its command prints", async () => {
   const page = readPage("guide/production");
-  const addresses = (await run(commandsOf(page, "## NetworkPolicies"))).split(" ");
+  const [command] = /^.* get pods .*$/m.exec(commandsOf(page, "## NetworkPolicies"))!;
+  const addresses = (await run(command)).trim().split(" ");
   const policy = allYamlOf(page).find((text) => text.includes("kind: NetworkPolicy"))!;
   const admitted = ipaddr.IPv4.parseCIDR(parse(policy).spec.ingress[0].from[1].ipBlock.cidr);
   for (const address of addresses) assert.ok(ipaddr.IPv4.parse(address).match(admitted), address);
