@@ -125,10 +125,16 @@ export function readOptions(argv: readonly string[]): Options | undefined {
   values.sites ||= positionals.some((file) => file.includes(`cluster/${SITES_FOLDER}`));
   values.overlay ||= positionals.some((file) => file.includes(`cluster/${OVERLAY_FOLDER}`));
   values.bare ||= values.sites || values.overlay;
-  if (values.overlay && (values.sites || values.failures || values.nodes === "real" || values.families !== "ipv4"))
-    throw new HarnessError("--overlay cannot be combined with --sites, --failures, --nodes real or --families", {
-      isUsageError: true,
-    });
+  if (
+    values.overlay &&
+    (values.sites || values.failures || values.nodes === "real" || values.families !== "ipv4")
+  )
+    throw new HarnessError(
+      "--overlay cannot be combined with --sites, --failures, --nodes real or --families",
+      {
+        isUsageError: true,
+      },
+    );
   if (
     values.sites &&
     (values.failures || values.reverse || values.clusters === "1" || values.families !== "ipv4")

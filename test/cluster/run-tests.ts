@@ -7,8 +7,8 @@ import { log, seconds } from "./log.ts";
 import {
   describeRound,
   FAILURES_FILE,
-  OVERLAY_FOLDER,
   type Options,
+  OVERLAY_FOLDER,
   type Round,
   SITES_FILE,
   SITES_FOLDER,
@@ -128,7 +128,9 @@ export function planRuns(options: Options): readonly (readonly [Round, Options])
 
 function filesOf(suites: SuiteName): readonly string[] {
   if (suites === "bare")
-    return find(["*/*.bare.ts"]).filter((file) => ![SITES_FOLDER, OVERLAY_FOLDER].some((folder) => file.startsWith(FOLDER + folder)));
+    return find(["*/*.bare.ts"]).filter(
+      (file) => ![SITES_FOLDER, OVERLAY_FOLDER].some((folder) => file.startsWith(FOLDER + folder)),
+    );
   if (suites === "overlay") return find([`${OVERLAY_FOLDER}*.bare.ts`]);
   if (suites === "sites") return find([SITES_FOLDER + SITES_FILE]);
   if (suites === "conformance") return find(CONFORMANCE.map((name) => `services/${name}.cluster.ts`));

@@ -36,7 +36,17 @@ export async function addOverlay(namespace: string, node: NodePlan, cluster: Clu
     ]),
   ]);
   for (const other of others)
-    await run("bridge", ["-n", namespace, "fdb", "add", tunnelMac(other), "dev", TUNNEL, "dst", other.addresses[0]!]);
+    await run("bridge", [
+      "-n",
+      namespace,
+      "fdb",
+      "add",
+      tunnelMac(other),
+      "dev",
+      TUNNEL,
+      "dst",
+      other.addresses[0]!,
+    ]);
   // Services and NetworkPolicies must also apply between the pods of one node. The setting belongs to the namespace.
   await run("ip", ["netns", "exec", namespace, "sysctl", "-q", "-w", "net.bridge.bridge-nf-call-iptables=1"]);
   await inside("iptables-restore --noflush", masqueradeRules(node.podCidrs[0]!, cluster.podCidrs[0]!));
@@ -76,16 +86,22 @@ function tunnelMac(node: NodePlan): string {
  */
 export async function findPolicyController(signal: AbortSignal): Promise<string> {
   if (!isOnPath("ipset"))
-    throw new HarnessError("ipset is missing; it is needed by kube-router: install it (Debian: apt-get install ipset).", {
-      isUsageError: true,
-    });
+    throw new HarnessError(
+      "ipset is missing; it is needed by kube-router: install it (Debian: apt-get install ipset).",
+      {
+        isUsageError: true,
+      },
+    );
   return buildProgram("kube-router", undefined, log, signal);
 }
 
 /** Starts kube-router's firewall on each node. The Nodes must exist. */
 export async function startPolicyControllers(site: Site, signal: AbortSignal): Promise<void> {
   const program = await findPolicyController(signal);
-  const flags = [`--kubeconfig=${site.writeKubeconfig("admin")}`, `--service-range=${site.plan.serviceCidrs[0]}`];
+  const flags = [
+    `--kubeconfig=${site.writeKubeconfig("admin")}`,
+    `--service-range=${site.plan.serviceCidrs[0]}`,
+  ];
   for (const node of site.plan.nodes)
     site.parts.use(site.start(program, [...flags, `--node=${node.name}`], { name: "kube-router", node }));
 }

@@ -35,6 +35,14 @@ export class Shell {
     return file;
   }
 
+  /** Gives the commands of `causeway` that run in this process the clusters' kubeconfig and kubectl. */
+  useInThisProcess(): void {
+    const { kubeconfig, kubectl } = this.#facts;
+    // The folder of kubectl can have an older Node.js.
+    const path = `${dirname(process.execPath)}:${dirname(kubectl)}:${process.env.PATH}`;
+    Object.assign(process.env, { KUBECONFIG: kubeconfig, KUBECACHEDIR: `${this.folder}/cache`, PATH: path });
+  }
+
   /** Runs commands until one fails. @param cluster limits the kubeconfig to this cluster */
   run(commands: string, cluster?: TestCluster): Promise<string> {
     const path = [...this.#path, dirname(this.#facts.kubectl), process.env.PATH];

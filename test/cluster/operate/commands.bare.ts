@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
-import { dirname } from "node:path";
 import { before, test } from "node:test";
 import { DRILL_NAMES } from "../../../src/cli/drills/plan.ts";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
@@ -22,13 +21,7 @@ const CONTEXTS = `--contexts ${clusters.map(({ id }) => id).join(",")}`;
 const GAME_DAY = `game-day ${CONTEXTS} --cluster west --yes --hold 2s --timeout 4m`;
 
 before(async () => {
-  const { kubeconfig, kubectl } = readFacts();
-  Object.assign(process.env, {
-    KUBECONFIG: kubeconfig,
-    KUBECACHEDIR: `${shell.folder}/cache`,
-    // The folder of kubectl can have an older Node.js, which cannot run faults.ts.
-    PATH: `${dirname(process.execPath)}:${dirname(kubectl)}:${process.env.PATH}`,
-  });
+  shell.useInThisProcess();
   const commands = `cd deploy/examples
     kubectl apply -f namespace.yaml -f cart.yaml
     causeway install --image ${IMAGE}

@@ -1,7 +1,6 @@
 /** What a developer with the rights of one namespace sees. The administrator only installs Causeway and causes the faults. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
 import { before, test } from "node:test";
 import { parse, stringify } from "yaml";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
@@ -42,11 +41,7 @@ function bind(cluster: TestCluster, role: string): Promise<string> {
 
 before(async () => {
   const facts = readFacts();
-  Object.assign(process.env, {
-    KUBECONFIG: facts.kubeconfig,
-    KUBECACHEDIR: `${shell.folder}/cache`,
-    PATH: `${dirname(facts.kubectl)}:${process.env.PATH}`,
-  });
+  shell.useInThisProcess();
   const config = parse(readFileSync(facts.kubeconfig, "utf8")) as {
     readonly users: readonly { readonly user: object }[];
     readonly contexts: readonly { readonly name: string }[];
