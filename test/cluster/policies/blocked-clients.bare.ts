@@ -37,7 +37,7 @@ before(async () => {
 });
 
 function silenceOf(service: string): RegExp {
-  return new RegExp(`EndpointsSilent +shop/${service}\\b`);
+  return new RegExp(`EndpointsSilent: .*shop/${service}\\b`);
 }
 
 for (const variant of [REJECTING, DROPPING]) {

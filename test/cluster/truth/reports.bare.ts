@@ -1,16 +1,15 @@
 /** Compares what Causeway reports with what a client in a pod gets, while one fault after another is applied. */
 import assert from "node:assert/strict";
-import { dirname } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { expectCommand } from "../../cli/common/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { startAlertmanager } from "../../clients/monitoring/alertmanager.ts";
 import { MANUAL_ROUTING, speedUp } from "../../clients/monitoring/routings.ts";
 import { eventually } from "../../support/eventually.ts";
-import { readFacts } from "../harness/facts.ts";
 import { IMAGE } from "../harness/images.ts";
 import { Shell, startShop } from "../install/user.ts";
 import { seconds } from "../log.ts";
+import { type ClientPod, clustersetName, DROPPED } from "../policies/workloads.ts";
 import { unplug } from "../support/packets.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { Client } from "./client.ts";
@@ -22,6 +21,7 @@ import {
   untilPath,
   untilRolledOut,
 } from "./faults.ts";
+import { ADMITTING, BLOCKING, NAMESPACE, startMasqueradedClient } from "./masquerading.ts";
 import { Reports, type Status } from "./reports.ts";
 
 /** `status` is read for this long after a harmless change, because checks need some seconds to conclude. */
@@ -29,22 +29,30 @@ const AFTERMATH_MS = 12_000;
 
 const { clusters } = openClusters();
 const scene = { server: clusters[0]!, client: clusters[1]! };
+/**
+ * The client behind masquerading connects in the other direction. So the minute until its warning passes during the other tests,
+ * which read only the reports of their own client's cluster.
+ */
+const reversed = { server: scene.client, client: scene.server };
 const shell = new Shell();
 const parts = new AsyncDisposableStack();
 /** The clusters are joined behind a firewall. The first test that needs a working client removes it. */
 const firstFirewall = parts.use(new AsyncDisposableStack());
 let client: Client;
+let masqueradedClient: ClientPod;
 let reports: Reports;
 
 before(async () => {
-  const { kubeconfig, kubectl } = readFacts();
-  const path = `${dirname(process.execPath)}:${dirname(kubectl)}:${process.env.PATH}`;
-  Object.assign(process.env, { KUBECONFIG: kubeconfig, KUBECACHEDIR: `${shell.folder}/cache`, PATH: path });
+  shell.useInThisProcess();
   await dropAllExceptGossip({ ...scene, undo: firstFirewall });
   await startShop(shell, scene.server, scene.client);
-  await Promise.all(clusters.map((cluster) => shell.run(`causeway install --image ${IMAGE}`, cluster)));
+  [masqueradedClient] = await Promise.all([
+    startMasqueradedClient({ ...reversed, undo: parts }),
+    ...clusters.map((cluster) => shell.run(`causeway install --image ${IMAGE}`, cluster)),
+  ]);
   await Promise.all([restartCoreDns(scene.client), untilRolledOut(scene.server, "shop", "orders")]);
   await scene.server.export("shop", "orders");
+  for (const name of [ADMITTING, BLOCKING]) await reversed.server.export(NAMESPACE, name);
   await shell.run(`causeway join --contexts ${clusters.map(({ id }) => id).join()} --timeout 4m`);
   reports = parts.use(await Reports.open(scene.client));
   client = parts.use(new Client(scene.client));
@@ -96,6 +104,23 @@ for (const { name, apply, cause } of FAULTS) {
     t.diagnostic(`the report ended ${seconds(repairedMs)} after the repair`);
   });
 }
+
+test("behind masquerading, the manual's policy admits a client, and a service that never worked is reported", async () => {
+  await firstFirewall.disposeAsync();
+  await masqueradedClient.untilServedBy(reversed.server, clustersetName(ADMITTING, NAMESPACE));
+  assert.match(await masqueradedClient.connect(clustersetName(BLOCKING, NAMESPACE)), DROPPED);
+  const silence = new RegExp(`EndpointsSilent: ${NAMESPACE}/${BLOCKING}`);
+  await awaitCommand("check --context east", 1, silence, /masquerad/i, /next: .*verify .*-n bank/);
+  assert.doesNotMatch(await expectCommand(`explain ${NAMESPACE}/${BLOCKING} --context east`, 1), /✓/);
+  await awaitCommand(`explain ${NAMESPACE}/${ADMITTING} --context east`, 0, /✓/);
+  await expectCommand(
+    "verify --contexts east,west --only connect",
+    0,
+    /east to west +172\.30\.1\.\d \(the client's node\)/,
+    /west to east +10\.20\.\S+ \(the client's pod\)/,
+    /NetworkPolicies and firewalls in west must admit/,
+  );
+});
 
 // The demo of notifications.slow.ts has no path check, so a dead cluster raises fewer alerts there.
 test("the manual's routes send the alerts of a dead cluster in one page, which names it", async () => {
