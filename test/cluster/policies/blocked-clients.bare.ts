@@ -1,4 +1,4 @@
-/** Policies that block clients or the test pod. The reports must say so, and their steps must lead to a working client. */
+/** Policies that block clients. The reports must say so, and their steps must lead to a working client. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { expectCommand } from "../../cli/common/expect-command.ts";
@@ -9,12 +9,11 @@ import {
   installAndJoin,
   preferOwnPods,
   REJECTING,
-  runSuggested,
   untilPrints,
   useNetwork,
   west,
 } from "./clusterset.ts";
-import { applyText, networkPolicy, policyOf, serverPolicy } from "./recipes.ts";
+import { applyText, serverPolicy } from "./recipes.ts";
 import { ClientPod, clustersetName, startService } from "./workloads.ts";
 
 const CART = clustersetName("cart");
@@ -95,20 +94,5 @@ for (const variant of [REJECTING, DROPPING]) {
     await otherClient.untilBlocked(clustersetName(active));
     await expectCommand("verify --context west -n shop", 0);
     await untilPrints("status --context west", 0);
-  });
-
-  test(`verify -n says that egress policies do not admit its pod, and how to admit it, ${variant.name}`, async (t) => {
-    await using _network = await useNetwork(variant);
-    t.after(() => west.kubectl.ok("-n shop delete networkpolicies --all"));
-    await applyText(west, networkPolicy("shop", "deny", { podSelector: {}, policyTypes: ["Egress"] }));
-    await applyText(west, policyOf("guide/production", "client"));
-    await client.untilBlocked("172.30.2.1", undefined, 6443);
-    await client.untilServedBy(east, CART);
-    // A new pod can make its first connections before kube-router has seen it, so one run may pass.
-    const output = await untilPrints("verify --context west -n shop", 2, /do not admit the test pods/);
-    t.diagnostic(output);
-    assert.doesNotMatch(output, /drain/);
-    await runSuggested(output, /echo .* apply -f -$/);
-    assert.doesNotMatch(await expectCommand("verify --context west -n shop", 0), /do not admit/);
   });
 }

@@ -1,6 +1,6 @@
 /**
- * Policies that block the node check or the health check. Denied packets are dropped. The daemons remember which ports have
- * responded, so the tests with an incomplete policy come first.
+ * Policies that admit the clients, but block the node check, the health check or the pod of `verify`. Denied packets are dropped.
+ * The daemons remember which ports have responded, so the tests with an incomplete policy come first.
  */
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -16,11 +16,12 @@ import {
   DROPPING,
   east,
   installAndJoin,
+  runSuggested,
   untilPrints,
   useNetwork,
   west,
 } from "./clusterset.ts";
-import { applyText, networkPolicy, type Part, serverPolicy } from "./recipes.ts";
+import { applyText, networkPolicy, type Part, policyOf, serverPolicy } from "./recipes.ts";
 import { ClientPod, clustersetName, startService } from "./workloads.ts";
 
 const CART = clustersetName("cart");
@@ -133,6 +134,19 @@ describe("with the manual's policy", () => {
     await using _ = await applyText(west, daemonEgress("172.30.2.0/24", "172.31.1.0/24"));
     t.diagnostic(await untilPrints("check --context west", 2, /PathBroken/, /NetworkPolic/, /verify/));
     await assertUsesBothPods();
+  });
+
+  test("verify -n says that the clients' egress policy does not admit its pod, and how to admit it", async (t) => {
+    await untilHealthy();
+    t.after(() => west.kubectl.ok("-n shop delete networkpolicies --all"));
+    await applyText(west, networkPolicy("shop", "deny", { podSelector: {}, policyTypes: ["Egress"] }));
+    await applyText(west, policyOf("guide/production", "client"));
+    const output = await expectCommand("verify --context west -n shop", 2, /do not admit the test pods/);
+    t.diagnostic(output);
+    assert.doesNotMatch(output, /drain/);
+    await assertUsesBothPods();
+    await runSuggested(output, /echo .* apply -f -$/);
+    assert.doesNotMatch(await expectCommand("verify --context west -n shop", 0), /do not admit/);
   });
 
   test("an unplugged node loses its traffic, and is not taken for an overload", async () => {
