@@ -113,7 +113,7 @@ export class ClientWorld implements AsyncDisposable {
     const passedMs = pick(random, [3, 3, 7, 7, 40, 40, 310, 1_000]) * SECOND_MS;
     await this.#scene.passTime(passedMs);
     const outputs = await checkClients(this.#scene);
-    if (arePodsSplit) await checkPorts(this.#scene, outputs, passedMs, pick(random, OTHERS));
+    if (arePodsSplit) await checkPorts(this.#scene, outputs, passedMs);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -4,7 +4,7 @@ import { forecastText } from "../../../src/resolve/forecast/forecast-text.ts";
 import type { Outputs } from "./judge/clients.ts";
 import { type Answer, judgePorts } from "./judge/ports.ts";
 import { JudgeError, truthOf } from "./judge-scene.ts";
-import { type Scene, SECOND_MS, SERVICES } from "./scene.ts";
+import { OTHERS, type Scene, SECOND_MS, SERVICES } from "./scene.ts";
 
 /** The daemon writes a new message of `EndpointsAvailable` after 30 s. */
 const CONDITION_DUE_MS = 40 * SECOND_MS;
@@ -12,21 +12,15 @@ const NEVER_CANCELLED = new AbortController().signal;
 
 /**
  * @param quietMs the time since the last change
- * @param cluster the one whose loss and drain are predicted
  * @throws JudgeError if a report or forecast is wrong about a port
  */
-export async function checkPorts(
-  scene: Scene,
-  outputs: Outputs,
-  quietMs: number,
-  cluster: ClusterId,
-): Promise<void> {
+export async function checkPorts(scene: Scene, outputs: Outputs, quietMs: number): Promise<void> {
   for (const service of SERVICES) {
-    const forecasts = {
+    const forecasts = await Array.fromAsync(OTHERS, async (cluster) => ({
       cluster,
       loss: await predict(scene, service, cluster, false),
       drain: await predict(scene, service, cluster, true),
-    };
+    }));
     const violations = judgePorts(truthOf(scene, service), outputs, forecasts, quietMs >= CONDITION_DUE_MS);
     if (violations.length > 0) throw new JudgeError(violations);
   }

@@ -85,16 +85,13 @@ interface Request {
   readonly host: string;
 }
 
-/** For a headless service, it leaves out a port that a pod has although its cluster does not export it. */
-function portsOf({ exports, isHeadless }: Truth): readonly Port[] {
-  const all = new Map(exports.flatMap(({ ports }) => ports).map((port) => [port.name, port]));
-  const isExported = (port: Port) =>
-    exports.every((of) => hasPort(of, port) || !of.pods.some((pod) => hasPort(pod, port)));
-  return [...all.values()].filter((port) => !isHeadless || isExported(port));
+function portsOf({ exports }: Truth): readonly Port[] {
+  return [...new Map(exports.flatMap(({ ports }) => ports).map((port) => [port.name, port])).values()];
 }
 
+/** A pod has a port only while its cluster exports that port. */
 function isInAllPods({ exports }: Truth, port: Port): boolean {
-  return exports.every(({ pods }) => pods.every((pod) => hasPort(pod, port)));
+  return exports.every((of) => of.pods.every((pod) => hasPort(of, port) && hasPort(pod, port)));
 }
 
 export function hasPort({ ports }: { readonly ports: readonly Port[] }, { name }: Port): boolean {

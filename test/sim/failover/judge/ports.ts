@@ -1,6 +1,6 @@
 /** Judges what the reports and forecasts say about single ports. */
 import { fields, items, text } from "../../../../src/text/json.ts";
-import { hasPort, listClients, type Outputs } from "./clients.ts";
+import { type Client, hasPort, listClients, type Outputs } from "./clients.ts";
 import { type Case, caseOf, RULES, type Violation } from "./judge.ts";
 import type { Export, Truth } from "./truth.ts";
 
@@ -23,7 +23,7 @@ export interface Forecasts {
 export function judgePorts(
   truth: Truth,
   outputs: Outputs,
-  forecasts: Forecasts,
+  forecasts: readonly Forecasts[],
   isConditionDue: boolean,
 ): readonly Violation[] {
   // The daemon cannot know the pods of such a cluster.
@@ -41,7 +41,7 @@ export function judgePorts(
       const faults = [
         ["portReported", findWrongProblem(same, outputs, object)],
         ["portReported", hasCondition ? findWrongCondition(same, outputs) : undefined],
-        ["portForecast", findWrongForecast(same, others, forecasts, object)],
+        ...forecasts.map((each) => ["portForecast", findWrongForecast(same, others, each, object)] as const),
       ] as const;
       return faults.flatMap(([rule, fault]) =>
         fault === undefined ? [] : { rule, message: `${RULES[rule]}: ${object}, port ${port}: ${fault}` },
@@ -56,7 +56,11 @@ function worksNow({ used }: Case): boolean {
 
 /** A load balancer has all ports, so the pods behind it decide. */
 function leadsNowhere({ client, used }: Case): boolean {
-  return used.every(({ of }) => !of.pods.some((pod) => hasPort(pod, client.port) && pod.state !== "unready"));
+  return used.every(({ of }) => !servesPort(of, client));
+}
+
+function servesPort({ pods }: Export, { port }: Client): boolean {
+  return pods.some((pod) => hasPort(pod, port) && pod.state !== "unready");
 }
 
 /** Whether a message has the port in a list such as `ports http, https`. */
@@ -76,15 +80,14 @@ function findWrongProblem(cases: readonly Case[], { problems }: Outputs, object:
     pods.some((pod) => hasPort(pod, client.port) && pod.state !== "terminating");
   // If only clusters out of reach have such pods, both severities are right.
   const expected = allowed.some(({ of }) => hasPods(of)) ? "warning" : !truth.exports.some(hasPods) && "info";
-  const isUnknown = truth.exports.some((of) => of.network !== truth.self.network && !isReached(truth, of));
+  const isUnknown = truth.exports.some((of) => !isReached(truth, of));
   if (expected === false || expected === problem.severity || (expected === "info" && isUnknown))
     return undefined;
   return `expected ${expected}, got ${problem.severity}: ${problem.message}`;
 }
 
-/** For a cluster in another network. */
-function isReached({ isHeadless }: Truth, { loadBalancer = [] }: Export): boolean {
-  return !isHeadless && loadBalancer.length > 0;
+function isReached({ isHeadless, self }: Truth, { network, loadBalancer = [] }: Export): boolean {
+  return network === self.network || (!isHeadless && loadBalancer.length > 0);
 }
 
 function findWrongCondition(cases: readonly Case[], outputs: Outputs): string | undefined {
@@ -118,7 +121,7 @@ function findWrongForecast(
       ? `another cluster has it, but: ${loss.lines.join("\n")}`
       : undefined;
   const isOnlyThere = truth.exports.every(
-    (of) => of.cluster === cluster || !of.pods.some((pod) => hasPort(pod, client.port)),
+    (of) => of.cluster === cluster || !isReached(truth, of) || !servesPort(of, client),
   );
   if (!isOnlyThere || !others.some(hasSubstitute)) return undefined;
   if (!lists(loss, "PORT LOST") || loss.isOk) return `whatif ${cluster}: ${loss.lines.join("\n")}`;

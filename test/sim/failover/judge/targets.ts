@@ -1,4 +1,4 @@
-import { type Client, familyOf } from "./clients.ts";
+import { type Client, familyOf, hasPort } from "./clients.ts";
 import { isFrozen } from "./policy.ts";
 import type { Export, FaultKind, Pod, Truth } from "./truth.ts";
 
@@ -42,10 +42,12 @@ function routeTo(
 }
 
 export function listPods(truth: Truth, client: Client, of: Export): readonly Target[] {
+  // A pod has an SRV record only while its cluster exports the port.
+  const isHidden = truth.isHeadless && !hasPort(of, client.port);
   return of.pods.map((pod) => ({
     of,
     address: pod.address,
-    port: pod.ports.find(({ name }) => name === client.port.name)?.port,
+    port: isHidden ? undefined : pod.ports.find(({ name }) => name === client.port.name)?.port,
     outcome: outcomeAt(truth, client, of, pod),
   }));
 }
