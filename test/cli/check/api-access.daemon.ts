@@ -83,6 +83,7 @@ test("check names the pods that cannot reach the API server, and the step, until
   const blocked = await checkAfter("does not answer");
   assert.match(blocked, /! ApiAccess: 1 pod cannot reach the API server.*\n +one: .*\n +A NetworkPolicy may/);
   assert.match(blocked, STEP);
+  assert.match(controllerLog(), /"cluster":"east".*does not answer/);
   isBlocked = false;
   assert.doesNotMatch(await checkAfter("answers again"), /ApiAccess/);
 
