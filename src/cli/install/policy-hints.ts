@@ -21,6 +21,8 @@ export interface PolicyHint {
   readonly advice: string;
   /** Whether Causeway's own policies would change anything. */
   readonly areOursMissing: boolean;
+  /** Whether a policy with one of their names exists. It may limit the sources, and `kubectl apply` would replace it. */
+  readonly isNameTaken: boolean;
 }
 
 /** During an outage, the controller logs a line only when its error changes. */
@@ -81,21 +83,26 @@ export async function readPolicyHint({ kubectl, namespace }: DaemonClient): Prom
       advice:
         "Causeway's own policies exist. Check their rules, the policies of other namespaces and of the CNI, and firewalls",
       areOursMissing: false,
+      isNameTaken: true,
     };
-  const others = [...existing.difference(ours)];
-  const yours = others.length === 0 ? "" : ` (${listText(others)})`;
+  const yours = existing.size === 0 ? "" : ` (${listText([...existing])})`;
+  const [taken] = ours.intersection(existing);
+  const kept = taken === undefined ? "" : `. Policy ${taken} already exists, and stays as it is`;
   return {
-    advice: `Under a default deny, Causeway's pods need their own policies, which add to yours${yours}`,
+    advice: `Under a default deny, Causeway's pods need their own policies, which add to yours${yours}${kept}`,
     areOursMissing: true,
+    isNameTaken: taken !== undefined,
   };
 }
 
-export function applyPoliciesCommand(
+export function addPoliciesCommand(
   session: Session,
   { context, namespace }: Pick<DaemonClient, "context" | "namespace">,
+  { isNameTaken }: PolicyHint,
 ): string {
   const flags = ["--only", "network-policies", ...(namespace === NAMESPACE ? [] : ["-n", namespace])];
-  return `${CLI_COMMAND} manifests ${shellCommand(...flags)} | ${session.suggestKubectl(context, "apply", "-f", "-")}`;
+  const write = session.suggestKubectl(context, isNameTaken ? "create" : "apply", "-f", "-");
+  return `${CLI_COMMAND} manifests ${shellCommand(...flags)} | ${write}`;
 }
 
 export function listPoliciesCommand(session: Session, context: string): string {
@@ -104,9 +111,9 @@ export function listPoliciesCommand(session: Session, context: string): string {
 
 /** The hint as `install` prints it: a sentence, and a command in a second line. */
 export async function policyStep(session: Session, daemon: DaemonClient, suspicion: string): Promise<string> {
-  const { advice, areOursMissing } = await readPolicyHint(daemon);
-  const command = areOursMissing
-    ? applyPoliciesCommand(session, daemon)
+  const hint = await readPolicyHint(daemon);
+  const command = hint.areOursMissing
+    ? addPoliciesCommand(session, daemon, hint)
     : listPoliciesCommand(session, daemon.context);
-  return `${suspicion}. ${advice}:\n${command}`;
+  return `${suspicion}. ${hint.advice}:\n${command}`;
 }

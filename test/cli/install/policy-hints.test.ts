@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { configureDns, verifyDns } from "../../../src/cli/install/configure-dns.ts";
+import { configureDns, verifyDns, warningLines } from "../../../src/cli/install/configure-dns.ts";
+import { policyStep } from "../../../src/cli/install/policy-hints.ts";
 import { waitForDaemon } from "../../../src/cli/install/wait-for-daemon.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
 import type { ZoneForwarding } from "../../../src/model/network/zone-forwarding.ts";
@@ -118,6 +119,19 @@ for (const reason of [NO_REPLY, "192.0.2.10:53 answers SERVFAIL"])
     for (const policy of readManifests(NETWORK_POLICIES_FILE)) east.apply(policy);
     assert.deepEqual(await dnsSteps(), [LIST]);
   });
+
+test("install and check suggest no command that replaces a policy with the same name", async (t) => {
+  const east = withFailingDns(t, { reason: NO_REPLY });
+  east.put("NetworkPolicy/causeway");
+  const create = APPLY.replace("apply", "create");
+  assert.deepEqual(await dnsSteps(), [create]);
+  await expectStep(
+    async (session, daemon) =>
+      session.output.progress(...warningLines([await policyStep(session, daemon, "Blocked")])),
+    "! Blocked. … add to yours (causeway). Policy causeway already exists, and stays as it is:",
+    create,
+  );
+});
 
 test("check suggests the chart's value to a Helm release, so that its limits on the sources stay", async (t) => {
   const east = withFailingDns(t, { reason: NO_REPLY });
