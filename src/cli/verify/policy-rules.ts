@@ -6,6 +6,8 @@ import { fields, items, text } from "../../text/json.ts";
 
 export type Labels = Readonly<Record<string, string>>;
 
+const NAMESPACE_LABEL = "kubernetes.io/metadata.name";
+
 export const INGRESS = { type: "Ingress", rules: "ingress", peers: "from" } as const;
 export const EGRESS = { type: "Egress", rules: "egress", peers: "to" } as const;
 export type Direction = typeof INGRESS | typeof EGRESS;
@@ -13,7 +15,12 @@ export type Direction = typeof INGRESS | typeof EGRESS;
 /** A connection of a pod: its other end, and the port of the server. */
 export interface Connection {
   readonly peer:
-    | { readonly kind: "sameNamespace"; readonly address: string; readonly labels: Labels }
+    | {
+        readonly kind: "sameNamespace";
+        readonly namespace: string;
+        readonly address: string;
+        readonly labels: Labels;
+      }
     | { readonly kind: "otherCluster"; readonly address?: string }
     | { readonly kind: "dnsServer" };
   readonly port: number;
@@ -55,8 +62,23 @@ function matchesPeer(entry: unknown, { peer }: Connection): boolean {
     const address = peer.kind === "dnsServer" ? undefined : peer.address;
     return address === undefined || blockHas(ipBlock, address);
   }
-  if (peer.kind === "sameNamespace") return matchesSelector(peer.labels, fields(podSelector));
+  if (peer.kind === "sameNamespace")
+    return (
+      maySelectNamespace(namespaceSelector, peer.namespace) &&
+      matchesSelector(peer.labels, fields(podSelector))
+    );
   return peer.kind === "dnsServer" && namespaceSelector !== undefined;
+}
+
+/** Evaluates only the label with the namespace's name, because the user may have no right to read the other labels. */
+function maySelectNamespace(selector: unknown, namespace: string): boolean {
+  const { matchLabels, matchExpressions } = fields(selector);
+  const { [NAMESPACE_LABEL]: name = namespace } = fields(matchLabels);
+  const onName = items(matchExpressions).filter((each) => fields(each).key === NAMESPACE_LABEL);
+  return (
+    name === namespace &&
+    matchesSelector({ [NAMESPACE_LABEL]: namespace }, fields({ matchExpressions: onName }))
+  );
 }
 
 function blockHas(ipBlock: unknown, address: string): boolean {
