@@ -1,5 +1,6 @@
 /** The deletion of unanswered handshakes, with the real agent and a client that opens many connections. */
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { describe, type TestContext, test } from "node:test";
@@ -50,6 +51,13 @@ async function connectForASecond(
   return result;
 }
 
+/** Takes about half a second, and needs more CPU time than a round of the agent. So a busy machine extends a second for both. */
+async function listEntries(node: Namespace): Promise<void> {
+  const script = "conntrack --dump && conntrack --dump";
+  const child = node.inside(() => spawn("sh", ["-c", script], { stdio: "ignore" }));
+  await once(child, "exit");
+}
+
 async function failOver(t: TestContext, family: Family): Promise<void> {
   const { name, address } = family;
   const network = new Network({});
@@ -78,17 +86,18 @@ async function failOver(t: TestContext, family: Family): Promise<void> {
     for (const port of (await connectForASecond(network, family)).lost) failedPorts.add(port);
   translateTo(network, family, [address("standby", 2)]);
   await agent.list(dead);
+  for (let second = 0; second < 5; second += 1)
+    await Promise.all([connectForASecond(network, family), listEntries(node)]);
   let [lateLosses, reusedPorts] = [0, 0];
-  for (let second = 0; second < 45; second += 1) {
+  for (let second = 5; second < 45; second += 1) {
     const { ports, lost } = await connectForASecond(network, family);
-    if (second < 5) continue;
     lateLosses += lost.length;
     reusedPorts += ports.filter((port) => failedPorts.has(port)).length;
   }
 
   t.diagnostic(`${failedPorts.size} lost before the failover, ${reusedPorts} later uses of their ports`);
   assert.ok(reusedPorts > 0, "no connection has met a former entry");
-  assert.equal(lateLosses, 0);
+  assert.equal(lateLosses, 0, JSON.stringify(agent.logs));
   const left = node.run("sh -s", [`conntrack --dump --src ${address("pod", 99)} | wc -l`]);
   assert.equal(Number(left), OTHER_ENTRIES);
 }
@@ -110,6 +119,7 @@ test("with a wrong list, 100,000 healthy connections see no reset and no deletio
   await agent.list(servers);
   await agent.untilListed(servers.length);
 
+  link.worstDelayMs = 0; // The set-up has blocked this process.
   let started = 0;
   const errors: string[] = [];
   const keepConnecting = async ({ address }: Family): Promise<void> => {
