@@ -125,16 +125,10 @@ export function readOptions(argv: readonly string[]): Options | undefined {
   values.sites ||= positionals.some((file) => file.includes(`cluster/${SITES_FOLDER}`));
   values.overlay ||= positionals.some((file) => file.includes(`cluster/${OVERLAY_FOLDER}`));
   values.bare ||= values.sites || values.overlay;
-  if (
-    values.overlay &&
-    (values.sites || values.failures || values.nodes === "real" || values.families !== "ipv4")
-  )
-    throw new HarnessError(
-      "--overlay cannot be combined with --sites, --failures, --nodes real or --families",
-      {
-        isUsageError: true,
-      },
-    );
+  if (values.overlay && (values.sites || values.failures || values.families !== "ipv4"))
+    throw new HarnessError("--overlay cannot be combined with --sites, --failures or --families", {
+      isUsageError: true,
+    });
   if (
     values.sites &&
     (values.failures || values.reverse || values.clusters === "1" || values.families !== "ipv4")
@@ -159,7 +153,7 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     ...(values.failures && { isForFailures: true }),
     ...(values.sites && { hasSites: true }),
     ...(nodes !== undefined && { hasRealNodes: readNodes(nodes, values.bare) }),
-    ...(values.overlay && { hasOverlay: true, hasRealNodes: false }),
+    ...(values.overlay && { hasOverlay: true, hasRealNodes: values.nodes === "real" }),
     suites: suitesOf(values),
   };
   const rounds = values.all ? allRounds(round) : [values.api ? apiRound(round) : round];

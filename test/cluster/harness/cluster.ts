@@ -6,7 +6,7 @@ import { installCauseway, replicaFacts, startDaemon } from "./daemon.ts";
 import type { ClusterFacts } from "./facts.ts";
 import { LoadBalancers } from "./load-balancers.ts";
 import { startNodes } from "./nodes.ts";
-import { startPolicyControllers } from "./overlay.ts";
+import { startFirewalls } from "./overlay.ts";
 import { startWithKubeadm } from "./real-nodes/kubeadm.ts";
 import { openPortForwards } from "./relay/port-forwards.ts";
 import { Site, type SiteOptions } from "./site.ts";
@@ -33,12 +33,14 @@ export async function startCluster(options: ClusterOptions, signal: AbortSignal)
   const authority = await createAuthority(`Kubernetes of ${plan.id}`);
   const site = new Site({ ...options, caPem: authority.certificatePem });
   const forwards = await openPortForwards(site, signal);
-  if (hasRealNodes) await startWithKubeadm(site, authority, signal);
-  else {
+  if (hasRealNodes) {
+    await startWithKubeadm(site, authority, signal);
+    if (plan.hasOverlay) await startFirewalls(site, signal);
+  } else {
     await startControlPlane(site, authority, signal);
     if (!isBare) await installCauseway(site);
     await startNodes(site, signal);
-    if (plan.hasOverlay) await startPolicyControllers(site, signal);
+    if (plan.hasOverlay) await startFirewalls(site, signal);
     await (isBare ? deployCoreDns(site, signal) : startCoreDns(site, options.clusters, signal));
   }
   const api = { url: forwards.apiUrl, caPem: site.caPem, token: site.tokenOf("admin") };

@@ -17,7 +17,7 @@ const TUNNEL = "flannel.1";
 /** The mark of the packets that kube-proxy masquerades itself. */
 const KUBE_PROXY_MARK = "0x4000/0x4000";
 
-/** Creates the devices, routes and rules of one node. The node program connects the pods to the bridge. */
+/** Creates the devices and routes of one node. The node program, or the CNI plugin of a real node, connects the pods to the bridge. */
 export async function addOverlay(namespace: string, node: NodePlan, cluster: ClusterPlan): Promise<void> {
   const inside = (command: string, lines: readonly string[]) =>
     run("ip", ["netns", "exec", namespace, ...command.split(" ")], { input: `${lines.join("\n")}\n` });
@@ -49,7 +49,6 @@ export async function addOverlay(namespace: string, node: NodePlan, cluster: Clu
     ]);
   // Services and NetworkPolicies must also apply between the pods of one node. The setting belongs to the namespace.
   await run("ip", ["netns", "exec", namespace, "sysctl", "-q", "-w", "net.bridge.bridge-nf-call-iptables=1"]);
-  await inside("iptables-restore --noflush", masqueradeRules(node.podCidrs[0]!, cluster.podCidrs[0]!));
 }
 
 /** Masquerades traffic that leaves the cluster, and traffic from outside that this node passes on to another node. */
@@ -95,13 +94,16 @@ export async function findPolicyController(signal: AbortSignal): Promise<string>
   return buildProgram("kube-router", undefined, log, signal);
 }
 
-/** Starts kube-router's firewall on each node. The Nodes must exist. */
-export async function startPolicyControllers(site: Site, signal: AbortSignal): Promise<void> {
+/** Starts masquerading and kube-router's firewall on each node. The Nodes must exist, and a real node must not boot again. */
+export async function startFirewalls(site: Site, signal: AbortSignal): Promise<void> {
   const program = await findPolicyController(signal);
   const flags = [
     `--kubeconfig=${site.writeKubeconfig("admin")}`,
     `--service-range=${site.plan.serviceCidrs[0]}`,
   ];
-  for (const node of site.plan.nodes)
+  for (const node of site.plan.nodes) {
+    const input = `${masqueradeRules(node.podCidrs[0]!, site.plan.podCidrs[0]!).join("\n")}\n`;
+    await run("ip", ["netns", "exec", site.namespaceOf(node), "iptables-restore", "--noflush"], { input });
     site.parts.use(site.start(program, [...flags, `--node=${node.name}`], { name: "kube-router", node }));
+  }
 }

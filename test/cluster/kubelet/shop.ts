@@ -38,14 +38,20 @@ export async function openShop(): Promise<Traffic> {
   return traffic;
 }
 
-/** Starts a pod on the first node that looks these names up, and connects to them. */
-export async function startClient(cluster: TestCluster, names: readonly string[]): Promise<Traffic> {
+/** Returns the spec of a pod that can run the Node.js and the files of this checkout. @param fields more fields of its container */
+export function podWithCheckout(name: string, fields: object = {}): object {
   const paths = [PROJECT, process.execPath].map((path, at) => ({ name: `host-${at}`, path }));
   const volumeMounts = paths.map(({ name, path }) => ({ name, mountPath: path, readOnly: true }));
-  const [client] = await startPods(cluster, SHOP, "client", cluster.facts.nodes.slice(0, 1), {
-    containers: [{ name: "client", image: "client", resources, volumeMounts }],
+  return {
+    containers: [{ name, image: name, resources, volumeMounts, ...fields }],
     volumes: paths.map(({ name, path }) => ({ name, hostPath: { path: realpathSync(path) } })),
-  });
+  };
+}
+
+/** Starts a pod on the first node that looks these names up, and connects to them. */
+export async function startClient(cluster: TestCluster, names: readonly string[]): Promise<Traffic> {
+  const nodes = cluster.facts.nodes.slice(0, 1);
+  const [client] = await startPods(cluster, SHOP, "client", nodes, podWithCheckout("client"));
   const targets = Object.fromEntries(names.map((name) => [name, `name=${name}`]));
   return new Traffic(cluster, targets, { namespace: SHOP, pod: client!.name });
 }

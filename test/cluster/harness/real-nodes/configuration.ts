@@ -1,6 +1,7 @@
 /** The configuration of containerd, the pod network and kubeadm on a real node. */
 import { hash } from "node:crypto";
 import { stringify } from "yaml";
+import { POD_BRIDGE } from "../overlay.ts";
 import { API_PORT, type Site } from "../site.ts";
 import { familyOf, hostPort, type NodePlan, UPSTREAM_ADDRESS } from "../topology.ts";
 
@@ -9,6 +10,8 @@ export const PKI = "/etc/kubernetes/pki";
 export const CONTAINERD_SOCKET = "/run/containerd/containerd.sock";
 /** The kube-proxy of this cluster uses nftables, and that of the others iptables. */
 const NFTABLES_CLUSTER = "west";
+/** As flannel configures it. The MTU leaves room for VXLAN. */
+const BRIDGE_PLUGIN = { type: "bridge", bridge: POD_BRIDGE, isGateway: true, hairpinMode: true, mtu: 1_450 };
 
 const CONTAINERD = `version = 2
 [plugins."io.containerd.grpc.v1.cri"]
@@ -21,7 +24,10 @@ registry.mirrors."*".endpoint = ["http://${UPSTREAM_ADDRESS}"]
 `;
 
 /** Returns the files that every node has, by their paths. */
-export function nodeFiles({ name, podCidrs }: NodePlan): Readonly<Record<string, string>> {
+export function nodeFiles(
+  { name, podCidrs }: NodePlan,
+  hasOverlay: boolean,
+): Readonly<Record<string, string>> {
   const ipam = {
     type: "host-local",
     // A reboot empties this folder, and so frees the addresses.
@@ -29,7 +35,8 @@ export function nodeFiles({ name, podCidrs }: NodePlan): Readonly<Record<string,
     ranges: podCidrs.map((subnet) => [{ subnet }]),
     routes: podCidrs.map((range) => ({ dst: familyOf(range) === "IPv4" ? "0.0.0.0/0" : "::/0" })),
   };
-  const network = { cniVersion: "0.4.0", name: "pods", plugins: [{ type: "ptp", ipam }] };
+  const plugin = hasOverlay ? BRIDGE_PLUGIN : { type: "ptp" };
+  const network = { cniVersion: "0.4.0", name: "pods", plugins: [{ ...plugin, ipam }] };
   return {
     "/etc/containerd/config.toml": CONTAINERD,
     "/etc/cni/test.d/pods.conflist": JSON.stringify(network),

@@ -49,7 +49,8 @@ async function addNode(
   signal: AbortSignal,
 ): Promise<void> {
   const machine = new Machine(node.name, site.namespaceOf(node), site.folder, site.programs);
-  for (const [path, text] of Object.entries({ ...nodeFiles(node), ...files })) machine.write(path, text);
+  for (const [path, text] of Object.entries({ ...nodeFiles(node, site.plan.hasOverlay), ...files }))
+    machine.write(path, text);
   const boot = machine.bootArguments(await findPackages());
   const options = { name: "kubelet", node, environment: machine.environment, keepsMounts: true };
   await machine.resetCgroups();
