@@ -137,7 +137,7 @@ test("with a wrong list, 100,000 healthy connections see no reset and no deletio
   await Promise.all(FAMILIES.flatMap((family) => Array.from({ length: 150 }, () => keepConnecting(family))));
 
   t.diagnostic(`packets took up to ${Math.round(link.worstDelayMs)} ms`);
-  if (link.worstDelayMs >= UNANSWERED_MS)
+  if (link.worstDelayMs >= UNANSWERED_MS && agent.lastLog("unanswered handshakes deleted"))
     return t.skip("the machine has stalled, so handshakes were really unanswered");
   assert.deepEqual(errors, []);
   assert.deepEqual(
