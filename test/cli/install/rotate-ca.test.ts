@@ -61,6 +61,24 @@ test("rotate-ca publishes a second CA once, and --finish switches to it", async 
   );
 });
 
+test("in the centre of a star, rotate-ca suggests one join for each team", async (t) => {
+  const east = withOldCa(t);
+  const setHubs = (hubs: string) =>
+    east.put("ConfigMap/causeway", { data: { "daemon.yaml": `gossip: {hubs: ${hubs}}` } });
+  const finish = (...lines: readonly string[]) =>
+    east.expect("rotate-ca --finish --peers=west,north", 0, "✓ the cluster publishes …", ...lines);
+  for (const hubs of ["[south, east]", '"south, east"']) {
+    setHubs(hubs);
+    await finish(
+      "Next, end the trust in the old CA, with one join for each other cluster:",
+      "causeway join --contexts east,west",
+      "causeway join --contexts east,north",
+    );
+  }
+  setHubs("[west, north]");
+  await finish("Next, end the trust in the old CA:", "causeway join --contexts east,west,north");
+});
+
 test("rotate-ca --dry-run names the request, and does not send it", async (t) => {
   const east = withOldCa(t);
   await east.expect(
