@@ -87,10 +87,10 @@ test("drain and undrain of a team take the contexts of the whole star", async ()
 });
 
 test("forecasts count the clients of all teams, and still refuse a misspelt name", async () => {
-  await expectCommand(`whatif west ${CONTEXTS}`, 0, /for the clients in 3 clusters/);
-  await expectCommand(`whatif region:us zone:eu-c ${CONTEXTS}`, 0, /for the clients in 3 clusters/);
-  await expectCommand("whatif wset --contexts west,north", 3, /No cluster is called wset/);
-  await expectCommand(`undrain wset ${CONTEXTS}`, 3, /No cluster is called wset/);
+  await awaitCommand(`whatif west ${CONTEXTS}`, 0, /for the clients in 3 clusters/);
+  await awaitCommand(`whatif region:us zone:eu-c ${CONTEXTS}`, 0, /for the clients in 3 clusters/);
+  await awaitCommand("whatif wset --contexts west,north", 3, /No cluster is called wset/);
+  await awaitCommand(`undrain wset ${CONTEXTS}`, 3, /No cluster is called wset/);
 });
 
 test("the other commands take the contexts of the whole star", async () => {
@@ -105,7 +105,7 @@ test("the other commands take the contexts of the whole star", async () => {
 });
 
 test("join warns before it joins two teams with each other", async () => {
-  await expectCommand(`join ${CONTEXTS} --dry-run`, 0, /! north and west are teams of a star/);
+  await awaitCommand(`join ${CONTEXTS} --dry-run`, 0, /! north and west are teams of a star/);
 });
 
 test("a namespace that is not granted is only information while the centre lacks it", async () => {
