@@ -92,7 +92,7 @@ export class ListScene implements AsyncDisposable {
   /** Writes the list as the leader in another replica does. */
   writeAsOtherLeader(addresses: readonly string[]): void {
     const renewTime = new Date(this.clock.wall()).toISOString();
-    this.#configMap = { data: { addresses: addresses.join("\n"), renewTime } };
+    this.data = { addresses: addresses.join("\n"), renewTime };
   }
 
   cutGossip(cluster: ClusterId): void {
