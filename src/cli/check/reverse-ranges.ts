@@ -17,7 +17,7 @@ export function checkReverseRanges(
       message: `dns.reverseRanges hides the reverse names in cluster.local of the remote pods of ${listText(services)}`,
       details: [
         "A program that checks a wildcard certificate by a reverse lookup, such as etcd, then rejects these pods.",
-        "Remove the ranges with install --reverse-ranges none, or use certificates with exact names.",
+        "Use certificates with exact names, or remove the ranges: with install --reverse-ranges none, or in your Helm values.",
       ],
       next: "causeway docs move",
     },
