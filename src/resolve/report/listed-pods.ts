@@ -8,15 +8,15 @@ import type { ExplainedEndpoint, Explanation } from "./explain.ts";
  */
 export function withListedPods(explanation: Explanation, views: readonly ImportedService[]): Explanation {
   if (views.length === 0) return explanation;
-  const listedBy = new Map<string, string>();
+  const notes = new Map<string, string>();
   for (const { service, clusters } of views)
-    for (const { endpoint, listed } of clusters.flatMap(({ endpoints }) => endpoints))
-      if (listed) listedBy.getOrInsert(endpoint.address, attachedObject(service));
+    for (const { endpoint, listed } of clusters.flatMap(({ endpoints }) => endpoints)) {
+      const withName = endpoint.hostname === undefined ? "" : ", with its name";
+      if (listed) notes.getOrInsert(endpoint.address, `${attachedObject(service)} still lists it${withName}`);
+    }
   const complete = (endpoint: ExplainedEndpoint): ExplainedEndpoint => {
-    const service = endpoint.decision === "chosen" ? undefined : listedBy.get(endpoint.address);
-    return service === undefined
-      ? endpoint
-      : { ...endpoint, because: `${endpoint.because}; ${service} still lists it, with its name` };
+    const note = endpoint.decision === "chosen" ? undefined : notes.get(endpoint.address);
+    return note === undefined ? endpoint : { ...endpoint, because: `${endpoint.because}; ${note}` };
   };
   const clusters = explanation.clusters.map((each) => ({ ...each, endpoints: each.endpoints.map(complete) }));
   return { ...explanation, clusters };

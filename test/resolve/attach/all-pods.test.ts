@@ -5,6 +5,8 @@ import type { ClusterId } from "../../../src/model/names.ts";
 import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
 import { attachedConsequences } from "../../../src/resolve/forecast/loss-forecast.ts";
 import { forecastNames } from "../../../src/resolve/forecast/names-forecast.ts";
+import { explain } from "../../../src/resolve/report/explain.ts";
+import { withListedPods } from "../../../src/resolve/report/listed-pods.ts";
 import type { LostPart } from "../../../src/resolve/report/losses.ts";
 import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
@@ -14,8 +16,15 @@ import { cart, describe } from "./fixture.ts";
 
 const OWN = makeEndpoint("10.1.0.1", { hostname: "db-0" });
 const REMOTE = makeEndpoint("10.2.0.1", { hostname: "db-1", zone: "eu-b" });
-const EXPORTS = [makeState(EAST, { type: "Headless" }, [OWN]), makeState(WEST, { type: "Headless" }, [REMOTE])];
-const DB = cart({ isHeadless: true, ownEndpoints: [OWN], request: { kind: "valid", import: CART, mode: "all-pods" } });
+const EXPORTS = [
+  makeState(EAST, { type: "Headless" }, [OWN]),
+  makeState(WEST, { type: "Headless" }, [REMOTE]),
+];
+const DB = cart({
+  isHeadless: true,
+  ownEndpoints: [OWN],
+  request: { kind: "valid", import: CART, mode: "all-pods" },
+});
 
 function predict(loss: LostPart, attached = DB): readonly string[] {
   const input = makeInput(EXPORTS);
@@ -44,7 +53,8 @@ test("forecastNames lists the names that a removed export or a lost zone takes a
 });
 
 test("attachImport gives a standby's pods no names with all-pods, and reports the local pods of a standby", () => {
-  const withPrimary = (cluster: ClusterId) => describe(DB, EXPORTS, { terms: following(promotionOf(cluster, 1)) });
+  const withPrimary = (cluster: ClusterId) =>
+    describe(DB, EXPORTS, { terms: following(promotionOf(cluster, 1)) });
   assert.equal(withPrimary(EAST), "traffic goes to east");
   assert.match(withPrimary(WEST), /^traffic goes to east 50 %, west 50 %\nSecondPrimary: /);
 });
@@ -53,4 +63,21 @@ test("attachedState does not call the remote pods of all-pods a failover", () =>
   const imported = resolveService(makeInput(EXPORTS));
   const report = reportAttachment(CART, DB.request, imported, attachImport(DB, imported, EAST));
   assert.equal(attachedState(report, EAST, new Set()), "nearest");
+});
+
+test("withListedPods mentions the name of a drained pod only if it has one", () => {
+  const drain = { kind: "draining", reason: "" } as const;
+  const west = makeState(WEST, { type: "Headless", drain }, [REMOTE, makeEndpoint("10.2.0.2")]);
+  const imported = resolveService(makeInput([EXPORTS[0]!, west]))!;
+  const { clusters } = withListedPods(explain(imported), [attachImport(DB, imported, EAST).view!]);
+  const { endpoints } = clusters.find(({ cluster }) => cluster === WEST)!;
+  assert.deepEqual(
+    endpoints.map(({ because }) => because.split("; ").at(-1)),
+    ["Service shop/cart still lists it, with its name", "Service shop/cart still lists it"],
+  );
+});
+
+test("attachImport reports no missing endpoints of another network that has none", () => {
+  const expired = { ...makeState(WEST, {}, []), backingPods: { ready: 1, total: 1 } };
+  assert.equal(describe(DB, [EXPORTS[0]!, expired]), "traffic goes to east");
 });
