@@ -27,6 +27,10 @@ const PORT_NAME = /(?<=\.[^.]*):[a-z][a-z\d-]*$/;
 
 /** A connection string of keywords, such as `host=db.shop port=5432` or `Server=db.shop;Password=…`. */
 const KEYWORDS = /^[\w ]+=/;
+/** The value of an option such as `password`, and all that follows. An @ in it must not pass for the end of a user name. */
+const PASSWORD_VALUE = /(?<=[\s;,?&.](?:pass|passwd|password|pwd) *=).*/s;
+/** `USER:PASSWORD@`. A password can have an @ or a slash that is not escaped. A path or a property can have an @, but follows a host. */
+const USER_INFO = /^(?![^:@/?#]*(:\d+)?[/?#;,\s])[^@]*(@[^@/?#]*|@[^@.:=]*)*@/;
 
 /**
  * Removes all parts of a URL or a connection string except its host and port, so that no message repeats a password.
@@ -34,10 +38,9 @@ const KEYWORDS = /^[\w ]+=/;
  */
 export function splitAddress(text: string): { readonly host: string; readonly port: number | undefined } {
   const whole = text.trim().toLowerCase();
-  const lower = KEYWORDS.test(whole) ? addressInKeywords(whole) : whole;
+  const lower = KEYWORDS.test(whole) ? addressInKeywords(whole) : whole.replace(PASSWORD_VALUE, "");
   const isAddress = /^[^/]*[.:]/.test(lower);
-  // A password can have a slash that is not escaped. A path or a property can have an @, but follows a host and a numeric port.
-  const authority = lower.replace(SCHEME, "").replace(/^(?![^:@/?#]*(:\d+)?[/?#;,\s])[^@]*(@[^@/?#]*)*@/, "");
+  const authority = lower.replace(SCHEME, "").replace(USER_INFO, "");
   const address = isAddress ? authority.replace(PATH_OR_OPTIONS, "").replace(PORT_NAME, "") : lower;
   const [, host = "", port] = /^(.*?)\.?(?::(\d{1,5}))?$/s.exec(address) ?? [];
   return { host, port: port === undefined ? undefined : Number(port) };
@@ -56,6 +59,16 @@ export function quoteName(text: string): string {
   return name === undefined && text !== ""
     ? "a text that may contain a password"
     : JSON.stringify(name ?? text);
+}
+
+/** Whether an argument is a URL with a user, or has the options of a connection string. */
+export function mayHavePassword(text: string): boolean {
+  return /[@=]/.test(text);
+}
+
+/** Quotes a wrong argument for an error message. Of a connection string, it quotes only the name. */
+export function quoteArgument(text: string): string {
+  return mayHavePassword(text) ? quoteName(text) : JSON.stringify(text);
 }
 
 /** Returns all ways to read a name. There are several if it lacks the label `svc`, or if a cluster, service or zone has that name. */

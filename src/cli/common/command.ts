@@ -10,6 +10,7 @@ import {
 } from "../exit-status.ts";
 import { Kubectl } from "../kubectl.ts";
 import { parseChoice, parseSeconds } from "../options.ts";
+import { mayHavePassword, quoteArgument } from "./client-name.ts";
 import { expandContexts, isPattern } from "./context-patterns.ts";
 import { findServiceNamespace, parseDurationMs, parseNames, parseNamespace, parsePort } from "./flags.ts";
 import type { Health } from "./health.ts";
@@ -139,10 +140,16 @@ function commonHelp({ kind = "report", timeout = DEFAULT_TIMEOUT, options }: Def
 }
 
 function checkOperands(operands: readonly string[], operand: Operand | undefined): void {
+  // The commands' own messages would repeat the whole text.
+  const address = operand?.completion === "clusters" ? operands.find(mayHavePassword) : undefined;
+  if (address !== undefined)
+    throw usageError(
+      `Expected a cluster id, which has no @ or =: got ${quoteArgument(address)} (see --help)`,
+    );
   if (operand?.isList) return;
   if (operand === undefined) {
     if (operands.length > 0)
-      throw usageError(`Unexpected argument ${JSON.stringify(operands[0])} (see --help)`);
+      throw usageError(`Unexpected argument: ${quoteArgument(operands[0]!)} (see --help)`);
   } else if (operands.length > 1 || (operands.length === 0 && !operand.isOptional))
     throw usageError(`Expected one ${operand.name}: got ${operands.length} arguments (see --help)`);
 }

@@ -9,6 +9,9 @@ for (const [text, host, port] of [
   ["db.shop:6379,password=P@ss.word", "db.shop", 6379],
   ["password=P@ss.word host=db.shop port=5432", "db.shop", 5432],
   ["User Id=sa;Server=db.shop;Password=a/b", "db.shop", undefined],
+  ["db.shop:PORT,password=P@ss.word", "db.shop", undefined],
+  ["postgres://app:P@ssw0rd#1@db.shop/orders", "db.shop", undefined],
+  ["postgres://app:secret@db/orders?user=app@example.org", "db", undefined],
   ["cart.shop,db.shop", "cart.shop,db.shop", undefined],
   // A mistyped NAMESPACE/NAME must not become the name of another service.
   ["shop:cart", "shop:cart", undefined],

@@ -34,6 +34,24 @@ test("wrong use has exit status 3 and a message, and sends no request", async ()
   assert.equal(cluster.calls(), "");
 });
 
+test("wrong use does not repeat a password", async () => {
+  await using cluster = await fakeCluster({});
+  const url = "redis://app:S3cret@cart.shop";
+  for (const line of [
+    "explain pgsql:host=db.shop;user=app;password=P@S3cret",
+    "explain spring.datasource.password=P@S3cret",
+    "explain jdbc:postgresql://[fd00::1]/orders?password=P@S3cret",
+    "whatif cart.shop:6379,password=S3cret",
+    ...["services", "export", "drain", "undrain"].map((name) => `${name} ${url}`),
+  ])
+    await expectCommand(
+      line,
+      line.startsWith("export") ? 2 : 3,
+      /^(?!.*s3cret).*("cart.shop"|may contain a password)/is,
+    );
+  assert.equal(cluster.calls(), "");
+});
+
 test("parseService accepts the forms in which users know a service", () => {
   for (const text of [
     "shop/cart",
