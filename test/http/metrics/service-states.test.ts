@@ -14,6 +14,7 @@ import {
   atDefaultPort,
   CART,
   EAST,
+  HTTP,
   makeEndpoint,
   makeFacts,
   makeState,
@@ -63,6 +64,22 @@ test("causeway_service_state names a service only while it is not in its normal 
     '"critical",code="NoReachableEndpoint"} 1',
     '"last_resort"} 1',
   ]);
+});
+
+test("causeway_service_state keeps the state of the working ports while another port is unavailable", async () => {
+  const back = { name: "back", protocol: "TCP", port: 81 } as const;
+  const record = { ports: [HTTP, back] };
+  const states = [
+    makeState(EAST, record, [
+      makeEndpoint("10.1.0.1", { ready: false, serving: false, ports: [HTTP, back] }),
+    ]),
+    makeState(WEST, record, [makeEndpoint("10.2.0.1")]),
+  ];
+  const statesIf = (...facts: NonNullable<Setting["facts"]>) =>
+    scrape({ imports: [{ imported: resolve(states, { failover: wishes({ rules: {} }), facts }) }] });
+  const warning = '"warning",code="PortUnavailable"} 1';
+  assert.deepEqual(await statesIf(), [warning, '"failed_over"} 1']);
+  assert.deepEqual(await statesIf(makeFacts(WEST, { restriction: DRAIN })), [warning, '"last_resort"} 1']);
 });
 
 test("causeway_service_state does not call a drain or a weight of 0 a failover", async () => {
