@@ -19,6 +19,8 @@ export interface Outcome {
   readonly unexpired?: ImportedService | undefined;
   /** Traffic that stays in these clusters is lost. */
   readonly dead?: ReadonlySet<ClusterId> | undefined;
+  /** Instead of `dead`, for dead clusters whose pods stay listed beside working ones. A port is lost if it has only these. */
+  readonly listedDead?: ReadonlySet<ClusterId> | undefined;
 }
 
 /** Resolves a service with other inputs. */
@@ -52,7 +54,7 @@ export function attachedOutcomeOf(
     first: view,
     last: attachImport({ ...attached, sizes }, last, self).view,
     unexpired: unexpired && attachImport({ ...attached, sizes }, unexpired, self).view,
-    dead: isPartlyDead ? undefined : dead,
+    ...(isPartlyDead ? { listedDead: dead } : { dead }),
   };
 }
 
@@ -69,9 +71,10 @@ export function compareOutcomes(unchanged: Outcome, outcome: Outcome, withUsage 
 }
 
 /** Adds the ports that fare worse than the service as a whole. */
-function withPorts(consequence: Consequence, before: ImportedService, { last, dead }: Outcome): Consequence {
+function withPorts(consequence: Consequence, before: ImportedService, outcome: Outcome): Consequence {
+  const { last, dead, listedDead } = outcome;
   if (last === undefined || consequence.kind === "nothing") return consequence;
-  const ports = findPortChanges(before, last, dead).filter(
+  const ports = findPortChanges(before, last, dead, listedDead).filter(
     ({ kind }) => kind === "nothing" || consequence.kind !== "lastResort",
   );
   return ports.length === 0 ? consequence : { ...consequence, ports };

@@ -14,11 +14,15 @@ export interface PortChange {
   readonly clusters: readonly ClusterId[];
 }
 
-/** @param dead traffic that stays in these clusters is lost */
+/**
+ * @param dead traffic that stays in these clusters is lost
+ * @param listedDead dead clusters whose pods stay listed, so that clients can still choose the others
+ */
 export function findPortChanges(
   before: ImportedService,
   after: ImportedService,
   dead: ReadonlySet<ClusterId> | undefined,
+  listedDead: ReadonlySet<ClusterId> | undefined,
 ): readonly PortChange[] {
   const keyOf = ({ port, family }: PortUse) => `${port.name} ${family}`;
   const uses = listPortUses(after);
@@ -26,8 +30,10 @@ export function findPortChanges(
   const changes = uses.flatMap((is) => {
     const was = usesBefore.get(keyOf(is));
     if (was === undefined || !works(was)) return [];
-    if (!works(is) || is.parts.some(({ cluster }) => dead?.has(cluster)))
-      return { kind: "nothing" as const, use: is, clusters: clustersOf(was) };
+    const isDead =
+      is.parts.some(({ cluster }) => dead?.has(cluster)) ||
+      is.parts.every(({ cluster }) => listedDead?.has(cluster));
+    if (isDead || !works(is)) return { kind: "nothing" as const, use: is, clusters: clustersOf(was) };
     const stays = is.parts.every(isDemoted) && !was.parts.every(isDemoted);
     return stays ? { kind: "stays" as const, use: is, clusters: clustersOf(is) } : [];
   });

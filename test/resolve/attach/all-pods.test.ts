@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { listEndangered } from "../../../src/cli/inspect/forecast.ts";
 import { attachedState } from "../../../src/http/page/attached-rows.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
+import { forecastOf } from "../../../src/resolve/forecast/forecast.ts";
 import { attachedConsequences } from "../../../src/resolve/forecast/loss-forecast.ts";
 import { forecastNames } from "../../../src/resolve/forecast/names-forecast.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
@@ -10,7 +12,7 @@ import { withListedPods } from "../../../src/resolve/report/listed-pods.ts";
 import type { LostPart } from "../../../src/resolve/report/losses.ts";
 import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
-import { CART, EAST, makeEndpoint, makeInput, makeState, presentOf, WEST } from "../builders.ts";
+import { CART, EAST, HTTP, makeEndpoint, makeInput, makeState, presentOf, WEST } from "../builders.ts";
 import { following, promotionOf } from "../term-builders.ts";
 import { cart, describe } from "./fixture.ts";
 
@@ -50,6 +52,20 @@ test("forecastNames lists the names that a removed export or a lost zone takes a
   assert.deepEqual(predict({ cluster: WEST, change: "removal" }), removed);
   assert.deepEqual(predict({ cluster: WEST, zone: "eu-b" }), removed);
   assert.doesNotMatch(predict({ cluster: EAST, change: "removal" }).join(), /resolve/);
+});
+
+test("a forecast names a port whose listed pods would all be dead, and no port that keeps a working pod", () => {
+  const ports = [HTTP, { name: "back", protocol: "TCP", port: 81 }] as const;
+  const record = { type: "Headless", ports } as const;
+  const input = makeInput([makeState(EAST, record, [OWN]), makeState(WEST, record, [{ ...REMOTE, ports }])]);
+  const endangeredBy = (loss: LostPart) => {
+    const attached = attachedConsequences([{ ...DB, ports }], resolveService(input)!, presentOf(input), [
+      loss,
+    ]);
+    return listEndangered({ without: [WEST], ...forecastOf(new Map(), attached) });
+  };
+  assert.deepEqual(endangeredBy({ cluster: WEST }), ["port back of Service shop/cart"]);
+  assert.deepEqual(endangeredBy({ cluster: WEST, change: "drain" }), []);
 });
 
 test("attachImport gives a standby's pods no names with all-pods, and reports the local pods of a standby", () => {
