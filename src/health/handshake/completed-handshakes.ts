@@ -5,8 +5,8 @@ import type { Clock } from "../../runtime/clock.ts";
 /** An address and port is no longer tried after it may have seen this many connections. MySQL blocks a host after 100. */
 export const MAX_COMPLETED = 50;
 /**
- * The count of an address is forgotten after this long without a lookup, because its pod is then gone. The check looks up each ready
- * endpoint at each turn, so the count of a running pod never falls, like that of MySQL.
+ * The count of an address is forgotten after this long without a lookup, which means that its pod is gone. A ready pod is looked up at each
+ * turn, so its count never expires. MySQL's own count does not expire either.
  */
 const FORGET_MS = 600_000;
 

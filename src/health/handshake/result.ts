@@ -14,8 +14,8 @@ export type Result = (typeof RESULTS)[number];
 export const MAX_TIMEOUT_MS = 2_000;
 
 /**
- * How long a socket can safely stay open. After 1 s, TCP repeats the SYN, and if both answers arrive together, the kernel completes
- * the handshake.
+ * How long a socket can stay open without the server seeing a connection. After 1 s, TCP sends the SYN again. If the responses to both SYNs
+ * then arrive together, the kernel completes the handshake.
  */
 export const BEFORE_SECOND_SYN_MS = 900;
 

@@ -176,7 +176,7 @@ export class HalfOpenSockets {
     return this.#address.readUInt16BE(2);
   }
 
-  /** Whether a socket has begun its handshake. One that has not reports a hang-up without an error. */
+  /** Whether a socket has begun its handshake. For a socket that has not begun, `poll` reports POLLHUP without POLLERR. */
   #hasStarted(fd: number): boolean {
     this.#polled.set([fd, POLLOUT]);
     if (this.#libc.poll(this.#pointerTo(this.#polled), 1n, 0) < 0) return false;

@@ -1,4 +1,4 @@
-/** A namespace has room while its use is below this multiple of what is still free. */
+/** A namespace may take more of the limit while it uses less than this many times the amount that is still free. */
 const SHARE_OF_FREE = 4;
 
 /** A limit that all namespaces share. One namespace alone can use 80 % of it, and leaves room for those that use less. */

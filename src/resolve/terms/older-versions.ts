@@ -9,9 +9,9 @@ export function dateStored(promotion: Promotion, { records, input }: TermView): 
 }
 
 /**
- * Gives a reported promotion the time of this cluster's own one, if both have the same term and this cluster promoted itself before it
- * saw the oldest export. The smaller cluster id then wins, as in 0.3.0. Without a time, the report would always lose, although the
- * local annotation may be only a copy.
+ * Dates a reported promotion that has no time. It gets the time of this cluster's own promotion if both have the same term, and this
+ * cluster promoted itself before it saw the oldest export. The two then tie, and the smaller cluster id wins, as in 0.3.0.
+ * Without a time, the report would always lose, although the local annotation may be only a copy.
  */
 export function dateReported(promotion: Promotion, view: TermView): Promotion {
   const { followed: own, consent } = view.input.known ?? {};
