@@ -4,14 +4,15 @@ import type { Outcome } from "./path-protocol.ts";
 import type { Peer, Target } from "./scopes.ts";
 
 /**
- * Interval between two proofs of one daemon. With over 30 daemons it grows, so that an idle daemon requests only one proof per second.
+ * How often each remote daemon must prove its identity. With more than 30 daemons, the interval grows to `PER_DAEMON_MS` per daemon, so
+ * that this process requests only one routine proof per second.
  */
 const INTERVAL_MS = 30_000;
 const PER_DAEMON_MS = 1_000;
 const RETRY_MS = 2_000;
 /**
- * Failures in a row before a problem is reported. One is not enough, because a paused daemon accepts a connection and does not
- * respond.
+ * Number of failed proofs in a row before a problem is reported. A single failure is not enough, because a briefly paused daemon accepts
+ * the connection and does not respond.
  */
 const FAILURES = 3;
 
@@ -39,7 +40,7 @@ export class DaemonProofs {
     return proof !== undefined && proof.failures >= FAILURES ? proof.error : undefined;
   }
 
-  /** Asks the daemon that is most overdue. @returns whether one was due */
+  /** Requests a proof from the daemon whose proof is most overdue. @returns whether any proof was due */
   tick(peers: readonly Peer[], nowMs: number): boolean {
     const daemons = peers.flatMap((peer) =>
       peer.daemons.targets.flatMap((daemon) =>

@@ -38,12 +38,12 @@ export class Findings {
     return this.#ofProbes;
   }
 
-  /** Whether no endpoint of a service responds to its probes. */
+  /** Whether the probes of a service have failed for the service as a whole, and not only for single endpoints. */
   haveProbesFailed(service: ServiceName): boolean {
     return this.#services.has(service) && this.#byKey.has(keyOf({ service }));
   }
 
-  /** @returns undefined if no finding can apply to single endpoints of the service */
+  /** Returns a function that looks up the findings for an endpoint of the service. Undefined if no finding can apply to the service. */
   forService(service: ServiceName): FindingsOf | undefined {
     if (!this.#services.has(service) && !this.#services.has(undefined)) return undefined;
     const namespace = namespaceOf(service);
@@ -59,7 +59,10 @@ export class Findings {
     };
   }
 
-  /** Sets `isSinceOutage` on the findings in `next` that began during the current outage of gossip. `this` has the previous findings. */
+  /**
+   * Returns `next`, with `isSinceOutage` set on each finding that began after gossip lost contact with the peer. `this` must hold the
+   * previous findings.
+   */
   markSinceOutage(next: readonly Finding[], isInOutage: boolean): readonly Finding[] {
     return next.map(({ isSinceOutage: _outdated, ...finding }) => {
       const before = this.#byKey.get(keyOf(finding));
@@ -97,8 +100,8 @@ export function keyOf({ node, service, port, family, address }: Omit<Finding, "c
 }
 
 /**
- * Orders findings so that the namespaces take turns, each with its nodes and whole ports first. Only the first findings are stored and
- * shown.
+ * Orders findings round-robin by namespace, because only the first findings are stored and shown. Within a namespace, findings about nodes
+ * come first, then findings about a whole service port, and then findings about single endpoints.
  */
 export function inFairOrder(findings: Iterable<Finding>): readonly Finding[] {
   const rankOf = ({ node, address }: Finding) => Number(node === undefined) + Number(address !== undefined);

@@ -17,20 +17,20 @@ import { RESULT_TEXTS, resultOfError } from "./handshake/result.ts";
 
 const NONCE_BYTES = 16;
 const SIGNED_PREFIX = Buffer.from("causeway/path/v1\0");
-/** Long enough for one retransmission of a lost SYN. */
+/** Timeout of a path check. It is long enough for one retransmission of a lost SYN. */
 export const TIMEOUT_MS = 2_000;
 /** If a timeout fires more than this late, this process was paused or overloaded, and the response may be waiting unread. */
 const MAX_TIMER_DELAY_MS = 1_000;
 export const MAX_CONNECTIONS = 256;
 /**
- * Limit for all clients together. Real use is about 2 per second, or a few hundred at once when a large clusterset receives a new
- * address.
+ * Maximum number of proofs that the server signs per second, for all clients together. The normal load is about 2 per second. A few hundred
+ * requests arrive at once when a large clusterset learns a new address of this daemon.
  */
 export const MAX_PROOFS_PER_SECOND = 500;
 /** Limit per second for one client address. It is high, because many clusters can share an address behind NAT. */
 export const MAX_PROOFS_PER_SOURCE = 100;
 
-/** `unknown`: the attempt failed for a reason in this process, and is no evidence about the path. */
+/** The result of a path check. `unknown` means that the attempt failed for a reason in this process, and says nothing about the path. */
 export type Outcome =
   | { readonly kind: "responded" | "unknown" }
   | { readonly kind: "failed"; readonly error: string };
@@ -48,8 +48,8 @@ interface PathClientOptions {
 }
 
 /**
- * Requests the proofs of other daemons. Each attempt has a new connection, because firewalls keep established ones when their rules
- * change.
+ * Asks other daemons to prove their identity. Each attempt opens a new connection, because an established connection would survive a new
+ * firewall rule and so hide it.
  */
 export class PathClient implements Disposable {
   readonly #options: PathClientOptions;
@@ -141,7 +141,10 @@ interface Connection {
   readonly activeMs: number;
 }
 
-/** Responds to the path checks of other clusters. Clients are not authenticated: the response has only the certificate. */
+/**
+ * Responds to the path checks of other clusters. Clients are not authenticated, because the response contains only the certificate and a
+ * signature.
+ */
 export class PathServer implements Disposable {
   readonly #options: PathServerOptions;
   readonly #server: Server = createServer((socket) => this.#accept(socket));
@@ -189,7 +192,7 @@ export class PathServer implements Disposable {
       timer[Symbol.dispose]();
       this.#connections.delete(connection);
     });
-    socket.on("error", () => {}); // The client reports a failed check.
+    socket.on("error", () => {}); // Ignore socket errors: the client reports a failed check.
     let request = Buffer.alloc(0);
     socket.on("data", (bytes: Buffer) => {
       request = Buffer.concat([request, bytes]);

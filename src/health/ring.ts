@@ -1,4 +1,4 @@
-/** A set whose items take turns. */
+/** A set that returns its items in round-robin order. */
 export class Ring<T> extends Set<T> {
   #cursor = this.values();
 
@@ -11,8 +11,8 @@ export class Ring<T> extends Set<T> {
   }
 
   /**
-   * Yields each item once. After an incomplete round, the next one continues at that place. After a complete one, it starts one item
-   * later.
+   * Yields each item once. If the caller stops early, the next round continues where this round stopped. After a complete round, the next
+   * round starts one item later: a, b, c is followed by b, c, a.
    */
   *round(): Generator<T> {
     for (let left = this.size; left > 0; left -= 1) yield this.next()!;

@@ -2,11 +2,14 @@ import { LRUCache } from "lru-cache";
 import { formatHostPort, type HostPort } from "../../model/network/host-port.ts";
 import type { Clock } from "../../runtime/clock.ts";
 
-/** An address and port is no longer tried after it may have seen this many connections. MySQL blocks a host after 100. */
+/**
+ * An address and port is no longer tried once this many handshakes with it may have completed by accident. The server sees each as an
+ * aborted connection, and MySQL blocks a client host after 100 of them.
+ */
 export const MAX_COMPLETED = 50;
 /**
- * The count of an address is forgotten after this long without a lookup, which means that its pod is gone. A ready pod is looked up at each
- * turn, so its count never expires. MySQL's own count does not expire either.
+ * The count for an address is forgotten after this long without a lookup, because the pod must be gone. The count for a ready pod never
+ * expires, because each routine handshake looks it up. That matches MySQL, whose count does not expire either.
  */
 const FORGET_MS = 600_000;
 

@@ -53,7 +53,7 @@ export class Handshakes implements AsyncDisposable {
     return isSupported === true ? new Handshakes(thread, ownPorts) : undefined;
   }
 
-  /** The address must be an IP address. */
+  /** Tries one half-open handshake. The host must be an IP address. */
   readonly attempt: Handshake = (address, timeoutMs, { reusesPort = false, waitMs = 0, onLate } = {}) => {
     if (this.#isClosed || this.isUsedUp(address)) return Promise.resolve("unknown");
     const id = this.#nextId++;
@@ -104,7 +104,8 @@ export const completeHandshake: Handshake = ({ host, port }, timeoutMs) =>
       resolve(result);
       socket.destroy();
     };
-    // After a pause of the process, timers fire before sockets are read. `setImmediate` lets a waiting response come first.
+    // Report the timeout through `setImmediate`, so that a response that has already arrived is read first. After a pause of the process,
+    // Node fires timers before it reads sockets.
     const timer = setTimeout(() => setImmediate(finish, "timedOut"), timeoutMs);
     socket.once("connect", () => {
       socket.resetAndDestroy(); // Close with RST. Otherwise conntrack would keep an entry for two minutes on both nodes.

@@ -20,7 +20,7 @@ export const MAX_TIMEOUT_MS = 2_000;
 export const BEFORE_SECOND_SYN_MS = 900;
 
 export interface HandshakeOptions {
-  /** Sends the handshake from one of a few fixed source ports, so that it adds no flow to connection tracking, NAT and flow logs. */
+  /** Sends the handshake from one of a few fixed source ports, so that it creates no new entry in conntrack, NAT tables or flow logs. */
   readonly reusesPort?: boolean;
   /** Keeps the socket open for this long, also after the timeout. */
   readonly waitMs?: number;
@@ -70,9 +70,10 @@ export type ThreadRequest = readonly [
   reusesPort?: boolean,
 ];
 /**
- * - `mayHaveCompleted`: the thread was paused, or two answers arrived together. So the server may have seen a connection.
- * - `isOpen`: the handshake has timed out, and its socket still waits. A second result follows.
+ * The thread's result for one handshake.
+ * - `mayHaveCompleted`: the server may have seen a connection, because the thread was paused or two SYN-ACKs arrived together.
+ * - `isOpen`: the handshake has timed out, but its socket still waits for a late response. A second result follows.
  */
 export type ThreadResult = readonly [id: number, result: Result, mayHaveCompleted: boolean, isOpen?: true];
-/** A message from the thread. The first says whether half-open handshakes work on this system, and all others have results. */
+/** A message from the thread. The first message says whether half-open handshakes work on this system. Later messages carry results. */
 export type FromThread = boolean | readonly ThreadResult[];

@@ -24,17 +24,17 @@ const EINPROGRESS = 115;
 const MAX_OPEN = 2_048;
 /** A socket that was not polled for this long may have completed its handshake, because Linux delays the final ACK by only 200 ms. */
 const LATE_MS = 180;
-/** Number of handshakes that start before the open ones are looked at again. */
+/** Number of handshakes that are started in a row before the open sockets are polled again. */
 const START_BATCH = 16;
-/** Number of fixed source ports. Routers choose among paths by the port, so a single one would always test the same path. */
+/** Number of fixed source ports. Routers choose among equal paths by port (ECMP), so a single port would always test the same path. */
 const SOURCE_PORTS = 4;
 
 interface Open {
   readonly id: number;
   readonly fd: number;
-  /** The fixed source port and the destination. Undefined for another source port. */
+  /** The fixed source port and the destination, as a key. Undefined if the kernel chose the source port. */
   readonly flow: string | undefined;
-  /** Infinity after the timeout has been reported. */
+  /** When the handshake times out. Set to Infinity once the timeout has been reported. */
   timeoutAtMs: number;
   readonly closeAtMs: number;
   /** When the socket was last seen without a response. */
@@ -56,7 +56,7 @@ export class HalfOpenSockets {
   readonly #size = new Int32Array(1);
   readonly #polled = new Int32Array(2 * MAX_OPEN);
   readonly #info = new Int32Array(SEGMENTS_IN + 1);
-  /** The fixed source ports, in the order of their next turns. An idle socket reserves each for this process. */
+  /** The fixed source ports, in round-robin order. Each port is bound to an idle socket, which reserves the port for this process. */
   readonly #sources: { readonly fd: number; readonly port: number }[];
   #open: Open[] = [];
   #results: ThreadResult[] = [];
@@ -91,7 +91,10 @@ export class HalfOpenSockets {
     return this.#results.splice(0);
   }
 
-  /** Tries a handshake with a listener of this thread. Some kernels, such as gVisor, ignore the options and complete it. */
+  /**
+   * Tests on a loopback listener whether handshakes stay half-open. Some kernels, such as gVisor, ignore the socket options and complete
+   * the handshake.
+   */
   selfTest(): boolean {
     const libc = this.#libc;
     const loopback = [127, 0, 0, 1];
@@ -114,7 +117,7 @@ export class HalfOpenSockets {
     for (const { fd } of [...this.#open.splice(0), ...this.#sources.splice(0)]) this.#libc.close(fd);
   }
 
-  /** @returns undefined if the handshake has started */
+  /** Starts a handshake. @returns undefined if it has started, and otherwise the result of the failed attempt */
   #connect([id, address, port, timeoutMs, waitMs = timeoutMs, reusesPort]: ThreadRequest):
     | Result
     | undefined {
@@ -154,7 +157,7 @@ export class HalfOpenSockets {
 
   /**
    * Binds a socket to a fixed source port that has no open handshake with the destination.
-   * @returns the flow; undefined if there is no such port, so that the kernel chooses another
+   * @returns the value for `Open.flow`; undefined if no fixed port is free, in which case the kernel chooses the source port
    */
   #bindSource(fd: number, address: readonly number[], port: number): string | undefined {
     this.#sources.push(this.#sources.shift()!);
@@ -199,7 +202,7 @@ export class HalfOpenSockets {
       const wasRepeated = result === "accepted" && this.#countSegments(each.fd) > 1;
       if (!staysOpen) this.#libc.close(each.fd);
       const wasPaused = performance.now() - each.watchedMs >= LATE_MS;
-      // Report a timeout during a pause as `unknown`, because a paused virtual machine also loses packets.
+      // Report `unknown` instead of a timeout if this thread was paused, because a paused virtual machine also loses packets.
       const reported = wasPaused && !hasEvent ? "unknown" : result;
       if (!staysOpen)
         this.#results.push([each.id, reported, wasRepeated || (wasPaused && result === "accepted")]);
@@ -220,7 +223,7 @@ export class HalfOpenSockets {
     if (errno === 0) return "accepted";
     const result = resultOfError(getSystemErrorName(-errno));
     if (result !== "refused") return result;
-    // Tell an RST from ICMP's "port unreachable" by the received segments: both give ECONNREFUSED, but only an RST is a segment.
+    // An RST and an ICMP "port unreachable" both give ECONNREFUSED. Only an RST is a TCP segment, so zero received segments mean ICMP.
     return this.#countSegments(fd) === 0 ? "rejected" : "refused";
   }
 

@@ -23,7 +23,7 @@ async function openSockets(): Promise<HalfOpenSockets | undefined> {
   }
 }
 
-/** Works until no socket is open. The request `null` ends the thread. */
+/** Runs handshakes, and takes further requests, until no socket is open. The request `null` ends the thread. */
 function serve(sockets: HalfOpenSockets, first: readonly ThreadRequest[] | null): void {
   for (let requests = first; requests !== null; ) {
     sockets.start(requests);

@@ -16,7 +16,7 @@ export interface Probe {
   readonly rules: Pick<ProbeRules, "kind" | "path" | "service" | "timeoutMs">;
 }
 
-/** Whether the probe succeeded; undefined: it could not be sent, for a reason in this process. */
+/** Whether the probe succeeded. Undefined if the probe could not be sent for a reason in this process, such as too many open files. */
 export type ProbeOutcome = boolean | undefined;
 
 /**
@@ -68,7 +68,7 @@ function probeHttp({ address, port, authority, rules }: Probe, signal: AbortSign
       socket.destroy();
     });
     get.on("error", (error) => resolve(resultOf(error)));
-    get.once("close", () => resolve(false)); // End the probe in every case, because open probes are limited.
+    get.once("close", () => resolve(false)); // Always end the probe, because the number of open probes is limited.
     get.end();
   });
 }
@@ -108,7 +108,7 @@ function probeGrpc({ address, port, authority, rules }: Probe, signal: AbortSign
 const PREFIX_BYTES = 5;
 const SERVING = 1;
 
-/** `HealthCheckRequest` as a gRPC message: the name of the service is field 1. */
+/** Encodes a `HealthCheckRequest` as a gRPC message. Field 1 is the name of the service. */
 function healthCheckRequest(service: string): Buffer {
   const writer = new BinaryWriter();
   const message = (

@@ -1,7 +1,7 @@
-/** A namespace may take more of the limit while it uses less than this many times the amount that is still free. */
+/** A namespace may take more only while its usage is below this factor times the free amount. With 4, one namespace alone stops at 80 %. */
 const SHARE_OF_FREE = 4;
 
-/** A limit that all namespaces share. One namespace alone can use 80 % of it, and leaves room for those that use less. */
+/** A limit that all namespaces share. One namespace alone can use at most 80 %, so that room is left for namespaces that use less. */
 export class SharedLimit {
   readonly #used = new Map<string, number>();
   #free: number;

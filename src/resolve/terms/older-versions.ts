@@ -1,17 +1,21 @@
-/** Version 0.3.0 stores and reports promotions without their time. These functions choose one. */
+/** Version 0.3.0 stores and reports promotions without a time (`sinceMs`). These functions fill in the missing time. */
 import type { Promotion } from "../../model/term.ts";
 import type { TermView } from "./term-view.ts";
 
-/** Dates a stored promotion by the creation of the primary's export, so that it wins against a copied annotation in a new cluster. */
+/**
+ * Gives a stored promotion without a time the creation time of the primary's export. The earlier of two equal terms wins, so this promotion
+ * beats a copy of its annotation in a newer cluster.
+ */
 export function dateStored(promotion: Promotion, { records, input }: TermView): Promotion {
   const exportedAtMs = records.get(promotion.cluster)?.exportedAtMs ?? input.nowMs;
   return { sinceMs: Math.min(exportedAtMs, input.nowMs), ...promotion };
 }
 
 /**
- * Dates a reported promotion that has no time. It gets the time of this cluster's own promotion if both have the same term, and this
- * cluster promoted itself before it saw the oldest export. The two then tie, and the smaller cluster id wins, as in 0.3.0.
- * Without a time, the report would always lose, although the local annotation may be only a copy.
+ * Gives a reported promotion without a time the time of this cluster's own promotion, if both of these are true:
+ * - The two promotions have the same term.
+ * - This cluster promoted itself before it saw the oldest export, so its annotation may be only a copy.
+ * The promotions then tie, and the smaller cluster id wins, as in 0.3.0. Without a time, the reported promotion would always lose.
  */
 export function dateReported(promotion: Promotion, view: TermView): Promotion {
   const { followed: own, consent } = view.input.known ?? {};

@@ -1,19 +1,19 @@
 import { byText } from "../../model/names.ts";
 import { MAX_SHORT_TERM, type Promotion } from "../../model/term.ts";
 
-/** How far a term may exceed the one that a cluster follows, unless two members report it. */
+/** Maximum difference between a new term and the term that a cluster follows. A larger jump is accepted only if two members report it. */
 export const MAX_TERM_JUMP = 1_000;
 /** How much two clocks may differ when their times are compared. */
 export const CLOCK_SKEW_MS = 5_000;
 
-/** The highest term that a cluster accepts. The limit rises with the wall clock, so that every term can be exceeded. */
+/** Returns the highest term that a cluster accepts. The limit rises with the wall clock, so that a higher term is always possible later. */
 export function highestTermAt(nowMs: number): number {
   return MAX_SHORT_TERM + nowMs;
 }
 
 /**
- * Orders promotions from the losing to the winning one. For equal terms, a primary wins over none, and then the earlier promotion:
- * a copy of a manifest is always later than the original.
+ * Compares two promotions; the greater one wins. The higher term wins first. For equal terms, a promotion with a primary beats a cleared
+ * promotion. Next, the earlier promotion wins, because the later promotion may come from a copied manifest.
  */
 export function comparePromotions(a: Promotion, b: Promotion): number {
   return (

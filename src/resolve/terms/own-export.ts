@@ -1,4 +1,4 @@
-/** Rules that only an export's own cluster can apply, because they need its namespace or its status. */
+/** Rules that only the exporting cluster can apply, because they need the local Namespace object or the status of the ServiceExport. */
 import type { ServiceExportState } from "../../model/record.ts";
 import { isOfOtherInstance, type Promotion, primaryOf } from "../../model/term.ts";
 import { CLOCK_SKEW_MS } from "./order.ts";
@@ -9,8 +9,8 @@ const DELETED_UID = "deleted";
 
 /**
  * Adds the uid of the service's namespace to a promotion that makes this cluster the primary.
- * @param isReported whether this cluster has lost the promotion, and learned it again from a member. A namespace that is newer than the
- * promotion then counts as deleted.
+ * @param isReported whether this cluster had lost the promotion, and has learned it again from a member. In that case, a namespace that is
+ * newer than the promotion means that the original namespace was deleted.
  */
 export function withNamespace(
   promotion: Promotion,
@@ -26,8 +26,10 @@ export function withNamespace(
 }
 
 /**
- * Marks an export that clients must not use: a standby whose cluster has lost its terms, or a primary whose namespace was created again
- * and may have lost its data. The endpoints of such a primary are also removed, because older importers do not read the mark.
+ * Marks an export that clients must not use. There are two cases:
+ * - The export was a standby, and its cluster has lost the stored terms.
+ * - The export is the primary, but its namespace was recreated, so its data may be gone. Its endpoints are removed too, because importers
+ *   of older versions do not read the mark.
  * @param wasStandby whether the status of the ServiceExport shows it as a standby
  */
 export function markUnusable(

@@ -1,4 +1,6 @@
-/** Derives from the current promotion which exports clients may use, the state of each annotation, and which members disagree. */
+/**
+ * Derives the effects of the current promotion: which exports clients may use, the state of each annotation, and which members disagree.
+ */
 import type { Eligibility } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { ServiceExportState } from "../../model/record.ts";
@@ -27,8 +29,9 @@ export function findLoss(followed: Promotion | undefined, view: TermView): Prima
 }
 
 /**
- * Returns why clients must not use an export. An export that names another cluster as the primary is excluded even if this cluster has
- * refused that promotion, because a cluster may always give up its own traffic.
+ * Returns why clients must not use an export; undefined if they may use it.
+ * An export that names another cluster as the primary is excluded, even if this cluster has refused that promotion. A cluster is always
+ * allowed to give up its own traffic.
  */
 export function findExclusion(
   { cluster, record }: ServiceExportState,
@@ -57,22 +60,23 @@ export function judgeClaims({ followed, ignored }: KnownTerms, view: TermView): 
       const awaitsOldest = cluster === self ? ignored?.awaits === oldest : cluster !== oldest;
       return awaitsOldest && !view.hasConsent(followed) ? "noConsent" : "ignored";
     }
-    // A claim that equals the promotion is current on the primary. If the term is cleared, it is current on any export.
+    // A claim that equals the followed promotion is `current` only on the primary's export. A cleared term has no primary, so such a claim
+    // is `current` on any export.
     if (isSameClaim(claim, followed) && (isPrimary(cluster) || claim.isCleared)) return "current";
     if (isPrimary(cluster)) return "lowered";
     if (claim.term === 0) return "consent";
     return claim.term === followed?.term && cluster !== followed.cluster ? "tied" : "superseded";
   };
   return [...view.records.keys()].flatMap((cluster) => {
-    // If the primary's annotation was removed, it is reported as lowered to 0.
+    // Treat a primary whose annotation was removed as claiming term 0, so that its state is `lowered`.
     const claim = view.claims.get(cluster) ?? (isPrimary(cluster) && view.showsTerms(cluster) && { term: 0 });
     return claim ? { ...claim, cluster, state: stateOf({ ...claim, cluster }) } : [];
   });
 }
 
 /**
- * Lists the reachable members that follow another primary than this cluster. A member with neither an export nor a report is left out,
- * because it may not import the service at all.
+ * Lists the reachable members that disagree with this cluster about which cluster is the primary. A member with neither an export nor a
+ * report is left out, because it may not import the service at all.
  */
 export function findDissenters(followed: Promotion | undefined, view: TermView): readonly Dissenter[] {
   const { self, members } = view.input;
