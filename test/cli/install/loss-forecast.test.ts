@@ -21,6 +21,8 @@ test("forecastLoss limits the daemon's forecast to the imports that lose a clust
       ...changes,
       already: rows("nothing"),
       attached: rows("moved"),
+      names: rows("removed").map((row) => ({ ...row, message: "loses its names" })),
+      ports: rows("nothing").map((row) => ({ ...row, ports: ["back"], clusters: ["e1"] })),
     };
   };
   const restricted = async (response: object) => {
@@ -33,7 +35,8 @@ test("forecastLoss limits the daemon's forecast to the imports that lose a clust
     forecastOf("shop/cart"),
   );
   const ofOldDaemon = { without: ["e1"], services: 1, nothing: [], lastResort: [], moved: [] };
-  assert.deepEqual(await restricted(ofOldDaemon), { ...ofOldDaemon, reduced: [], already: [] });
+  const emptyLists = { reduced: [], already: [], ports: [], names: [] };
+  assert.deepEqual(await restricted(ofOldDaemon), { ...ofOldDaemon, ...emptyLists });
   await east.expect("uninstall --dry-run", 0, "✓ east: Without e1…", "! Clients …", "…");
 });
 

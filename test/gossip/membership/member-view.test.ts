@@ -13,6 +13,7 @@ function viewOf({ west, store, context }: PeerScene, epoch?: bigint, lagMs = 0):
     ownLog: { flushes: { newest: epoch && { epoch, seq: 9n }, lagMs: () => lagMs } },
     logs: { signerNotAfterMs: () => undefined },
     apiOutages: { isReportedBy: () => false },
+    otherTeams: { relayedOn: () => [] },
   };
   return viewOfPeer(west, parts as unknown as PeerViewParts, context.at);
 }

@@ -27,6 +27,7 @@ function reportsOfEast(isMesh = false) {
     sessions: { open },
     wantedSessions: { isMesh, mayBeNeighbours: () => true, countNeighbours: () => 1 },
     handshake: { identity: testIdentity(EAST) },
+    otherTeams: { isTeam: false },
     logs: { heads: { isLossSigned: () => true } },
   } as never);
   /** @returns whether a report about west, which north sends, counts */
