@@ -35,7 +35,7 @@ test("forecastLoss limits the daemon's forecast to the imports that lose a clust
     forecastOf("shop/cart"),
   );
   const ofOldDaemon = { without: ["e1"], services: 1, nothing: [], lastResort: [], moved: [] };
-  const emptyLists = { reduced: [], already: [], ports: [], names: [] };
+  const emptyLists = { reduced: [], already: [], names: [] };
   assert.deepEqual(await restricted(ofOldDaemon), { ...ofOldDaemon, ...emptyLists });
   await east.expect("uninstall --dry-run", 0, "✓ east: Without e1…", "! Clients …", "…");
 });
