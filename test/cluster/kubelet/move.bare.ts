@@ -70,6 +70,13 @@ async function startClient(cluster: TestCluster): Promise<void> {
   clients.set(cluster, pod!.name);
 }
 
+/** Does nothing if the cluster has no client. */
+async function stopClient(cluster: TestCluster): Promise<void> {
+  const pod = clients.get(cluster);
+  clients.delete(cluster);
+  if (pod !== undefined) await cluster.kubectl.ok(`-n db delete pod ${pod} --now --wait=false`);
+}
+
 function read(cluster: TestCluster, what: "keys" | "members"): Promise<string> {
   return cluster.exec("db", clients.get(cluster)!, [...CLIENT, what].join(" "));
 }
@@ -168,8 +175,7 @@ describe("an application moves from east to west", ON_REAL_NODES, () => {
   });
 
   test("west works while east is cut off, and has every confirmed write", async (t) => {
-    await east.kubectl.ok(`-n db delete pod ${clients.get(east)} --now --wait=false`);
-    clients.delete(east);
+    await stopClient(east);
     await using _cut = await unplug(east.facts.nodes);
     await withoutFailedWrites(t, async () => {
       await west.kubectl.ok(
@@ -187,6 +193,7 @@ describe("an application moves from east to west", ON_REAL_NODES, () => {
 
   test("no write fails while east is removed", async (t) => {
     await untilHealthy();
+    await stopClient(east);
     await withoutFailedWrites(t, () => follow("## Remove the old cluster"));
   });
 });
