@@ -17,6 +17,14 @@ export const RELEASES = [
 ] as const;
 export type Release = (typeof RELEASES)[number];
 
+/**
+ * The releases whose daemons are replaced by today's, and back. That takes about a minute for each, so only the weekly job sets
+ * `ALL_RELEASES`. The stored state and the interface of every release are always tested.
+ */
+export const RELEASES_TO_UPGRADE: readonly Release[] = process.env.ALL_RELEASES
+  ? RELEASES
+  : [RELEASES[0], ...RELEASES.slice(-2)];
+
 /** The releases that report version 0.1.0. They have no attached Services, import reports or checks of paths and nodes. */
 export const EARLY_RELEASES: readonly Release[] = RELEASES.slice(0, 2);
 
