@@ -235,10 +235,10 @@ test("export changes nothing after a mistake", async () => {
 test("explain, whatif, drain and promote say what happens to the names of pods with all-pods", async () => {
   const ALL = "--contexts east,west,north";
   const NAME = "db.shop.svc.cluster.local";
-  // The demo has no `ordinals`, so west runs db-0 and db-1, and east a pod without a name.
+  // The demo has no `ordinals`, so west runs db-0 and db-1, and east a pod without a name, at the same port.
   await kubectl.ok(`${IN_SHOP} scale statefulset db --replicas=0`);
   await kubectl.ok(`${IN_SHOP} patch service db -p`, [
-    '{"spec":{"selector":{"app.kubernetes.io/name":"orders"}}}',
+    '{"spec":{"selector":{"app.kubernetes.io/name":"orders"},"ports":[{"port":6379,"targetPort":6379}]}}',
   ]);
   await kubectl.ok(`${IN_SHOP} annotate service db causeway.dev/attach=db causeway.dev/attach-mode=all-pods`);
   await expectCommand("export db -n shop --contexts east,west", 0);

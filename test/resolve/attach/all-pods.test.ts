@@ -5,6 +5,7 @@ import { attachedState } from "../../../src/http/page/attached-rows.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
 import { forecastOf } from "../../../src/resolve/forecast/forecast.ts";
+import { forecastText } from "../../../src/resolve/forecast/forecast-text.ts";
 import { attachedConsequences } from "../../../src/resolve/forecast/loss-forecast.ts";
 import { forecastNames } from "../../../src/resolve/forecast/names-forecast.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
@@ -96,4 +97,10 @@ test("withListedPods mentions the name of a drained pod only if it has one", () 
 test("attachImport reports no missing endpoints of another network that has none", () => {
   const expired = { ...makeState(WEST, {}, []), backingPods: { ready: 1, total: 1 } };
   assert.equal(describe(DB, [EXPORTS[0]!, expired]), "traffic goes to east");
+});
+
+test("forecastText counts an attached Service that would lose only a port", () => {
+  const lost = { kind: "nothing", service: CART, import: CART, ports: ["back"], clusters: [WEST] } as const;
+  const forecast = { without: [WEST], services: 1, nothing: [], lastResort: [], moved: [], ports: [lost] };
+  assert.match(forecastText(forecast), /of 1 service and 1 attached Service: .*, 1 would not change\n/);
 });
