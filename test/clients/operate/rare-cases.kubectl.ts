@@ -178,14 +178,20 @@ test("ui shows that clusters without contact use different primaries", async () 
   {
     using _ = cutLinks(folder, "east-west", "east-north");
     await expectCommand("promote shop/split --to west --contexts west,north", 0);
-    await expectLevels(true);
-    const { headline, problems } = await readJson<Overview>(`${ui.url}views/2/page/overview`);
-    assert.match(headline.title, /shop\/split/);
-    assert.match(problems[0]!.examples[0]!.message, /in east use east with term 1; .* west, north use west/);
-    assert.match(
-      problems[0]!.primarySteps![0]!.advice,
-      /The newest promotion of shop\/split is that of west/,
-    );
+    // Until the daemons notice the lost links, they report the disagreement themselves. Requests for the views renew the comparison.
+    await eventually(async () => {
+      await expectLevels(true);
+      const { headline, problems } = await readJson<Overview>(`${ui.url}views/2/page/overview`);
+      assert.match(headline.title, /shop\/split/);
+      assert.match(
+        problems[0]!.examples[0]!.message,
+        /in east use east with term 1; .* west, north use west/,
+      );
+      assert.match(
+        problems[0]!.primarySteps![0]!.advice,
+        /The newest promotion of shop\/split is that of west/,
+      );
+    });
   }
   await expectUsedIn(demo.clusters, "split", "west");
   await expectLevels(false);
