@@ -119,6 +119,26 @@ async function withoutFailedWrites(t: TestContext, change: () => Promise<unknown
   }
 }
 
+function nameOf(ordinal: number): string {
+  return `etcd-${ordinal}.etcd.db.svc.cluster.local.`;
+}
+
+function dig(cluster: TestCluster, query: string): Promise<string> {
+  return cluster.exec("db", clients.get(cluster)!, `dig ${query}`);
+}
+
+function addressInWest(ordinal: number): Promise<string> {
+  return west.kubectl.ok(`-n db get pod etcd-${ordinal} -o jsonpath={.status.podIP}`);
+}
+
+/** Waits until both clusters deny the name. Their CoreDNS has `cache 30`, so it then repeats that answer for a while. */
+async function untilDenied(ordinal: number): Promise<void> {
+  for (const cluster of [east, west]) {
+    const check = async () => assert.match(await dig(cluster, nameOf(ordinal)), /status: NXDOMAIN/);
+    await until(`${cluster.id} to deny ${nameOf(ordinal)}`, check, WAIT.timeoutMs);
+  }
+}
+
 async function untilOrdersAnswers(client: TestCluster, server: TestCluster): Promise<void> {
   const check = async () => {
     const response = await client.exec("db", clients.get(client)!, "nc -w 2 orders.shop 80 < /dev/null");
@@ -166,12 +186,24 @@ describe("an application moves from east to west", ON_REAL_NODES, () => {
         await shell.run(stop.replace("N=2", `N=${ordinal}`));
         const data = `etcd-${ordinal}`;
         renameSync(join(volumeOf(east, ordinal), data), join(volumeOf(west, ordinal), data));
+        await untilDenied(ordinal);
         await shell.run(`N=${ordinal}\n${start}`);
+        // The page's loop must have waited for the caches, so the first lookup has the new address.
+        for (const cluster of [east, west])
+          assert.equal(
+            (await dig(cluster, `+short ${nameOf(ordinal)}`)).trim(),
+            await addressInWest(ordinal),
+          );
         await untilAllMembersWork();
       }
     });
     for (const cluster of [east, west]) assert.ok(isOf(west, writesOf(cluster).at(-1)!.address!));
     assert.equal(await read(west, "members"), members);
+  });
+
+  test("without forwarded reverse ranges, a moved member keeps the reverse name that etcd checks", async () => {
+    const names = await dig(east, `+short -x ${await addressInWest(0)}`);
+    assert.ok(names.split("\n").includes(nameOf(0)), names);
   });
 
   test("west works while east is cut off, and has every confirmed write", async (t) => {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { familyOf } from "../harness/topology.ts";
-import { HELLO, headlessService, helloService } from "../support/hello.ts";
+import { HELLO, headlessService, helloService, REQUEST } from "../support/hello.ts";
 import type { Service } from "../support/objects.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
@@ -62,6 +62,9 @@ test("a pod of a StatefulSet keeps its name when it moves to another cluster", N
     new Set(services.map(({ target }) => target)),
     new Set([`hello-0.${zone}`, `hello-1.${zone}`]),
   );
+  // These clusters forward reverse ranges, which costs the moved pod its reverse name in cluster.local. So `check` warns of them.
+  const reverseNames = await first.exec(scene.namespace, REQUEST, `dig +short -x ${moved[0]}`);
+  assert.equal(reverseNames.trim(), `hello-1.${last.id}.${scene.name}`);
 
   for (const cluster of [first, last]) {
     await scene.slices(cluster, first, 1); // Nothing is exported again.
