@@ -9,8 +9,8 @@ const DELETED_UID = "deleted";
 
 /**
  * Adds the uid of the service's namespace to a promotion that makes this cluster the primary.
- * @param isReported whether this cluster had lost the promotion, and has learned it again from a member. In that case, a namespace that is
- * newer than the promotion means that the original namespace was deleted.
+ * @param isReported whether this cluster had lost its copy of the promotion, and has learned it again from a member. In that case,
+ * `DELETED_UID` is added if the namespace is missing or newer than the promotion, because the original namespace was deleted.
  */
 export function withNamespace(
   promotion: Promotion,
