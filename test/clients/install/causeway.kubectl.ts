@@ -22,6 +22,7 @@ import { fingerprints } from "../../../src/setup/ca-fingerprints.ts";
 import type { Member } from "../../../src/setup/members.ts";
 import type { ConfigMap } from "../../../src/setup/object-types.ts";
 import { readSecret } from "../../cli/install/empty-api.ts";
+import type { ServiceExport } from "../../cluster/support/objects.ts";
 import { eventually } from "../../support/eventually.ts";
 import { causeway } from "../../support/run-command.ts";
 import { CORE, COREDNS, COREFILE, DEPLOYMENT, MEMBERS, useEmptyClusters } from "./empty-clusters.ts";
@@ -30,6 +31,7 @@ import { ok, refused } from "./expect-task.ts";
 const { east, west, folder } = await useEmptyClusters();
 const IMAGE = "--image=registry.example/causeway:1";
 const JOIN = "join --contexts=east,west";
+const ORDERS_EXPORT = "/apis/multicluster.x-k8s.io/v1beta1/namespaces/shop/serviceexports/orders";
 /** The first identity file and Secret of east. */
 let first: { readonly identity: string; readonly files: Readonly<Record<string, string>> };
 
@@ -39,9 +41,8 @@ const westReports = (text: string) =>
 
 /** Waits for a change of east to arrive in west, which shows that west accepts east's certificate and signatures. */
 async function assertWestFollowsEast(): Promise<void> {
-  const path = "/apis/multicluster.x-k8s.io/v1beta1/namespaces/shop/serviceexports/orders";
   const change = crypto.randomUUID();
-  await east.api.patch(path, { spec: { exportedLabels: { change } } });
+  await east.api.patch(ORDERS_EXPORT, { spec: { exportedLabels: { change } } });
   await eventually(
     "west has the change",
     async () => (await west.api.list(SERVICE_IMPORTS, `change=${change}`)).length === 1,
@@ -299,4 +300,15 @@ test("uninstall --crds keeps the CRDs that other projects share", async () => {
   await ok("uninstall --context=west --yes --crds");
   await eventually("three CRDs are left", async () => (await west.api.list(CRDS)).length === 3);
   await ok("uninstall --context=west --yes --crds");
+});
+
+test("after uninstall --crds, an export says to install again, and that works", async () => {
+  const readReady = async () =>
+    (await east.api.get<ServiceExport>(ORDERS_EXPORT))?.status?.conditions?.find(
+      ({ type }) => type === "Ready",
+    );
+  await ok("uninstall --context=east --yes --crds --drain=0");
+  assert.match((await readReady())?.message ?? "", /If Causeway was uninstalled, install it again/);
+  await ok(`install --context=east ${IMAGE} --no-wait`);
+  await eventually("the export is ready", async () => (await readReady())?.status === "True");
 });

@@ -114,6 +114,14 @@ test("install merges several files of --config in their order", async () => {
   );
 });
 
+test("install keeps the settings of a blank group, and names null", async () => {
+  const before = await readSettings();
+  const output = await ok(withConfig("log:\nfailover:\n  default:\n    minReady: 2\n    panicPercent: 60"));
+  assert.deepEqual(output.match(/(?<=^- the blank group )\w+/gm), ["log"]);
+  assert.match(output, /changes nothing: to reset its settings, write "log: null"/);
+  assert.deepEqual(await readSettings(), before);
+});
+
 test("install gives a null or blank setting, or a null group, the value of a new installation", async () => {
   for (const value of ["null", "", '""']) {
     const manifests = await ok(`${withConfig(`gossip:\n  advertise: ${value}`)} --dry-run`);
