@@ -85,9 +85,13 @@ async function failOver(t: TestContext, family: Family): Promise<void> {
   for (let second = 0; second < 5; second += 1)
     for (const port of (await connectForASecond(network, family)).lost) failedPorts.add(port);
   translateTo(network, family, [address("standby", 2)]);
+  const failoverMs = performance.now();
   await agent.list(dead);
   for (let second = 0; second < 5; second += 1)
     await Promise.all([connectForASecond(network, family), listEntries(node)]);
+  t.diagnostic(
+    `losses count from ${((performance.now() - failoverMs) / 1_000).toFixed(1)} s after the failover`,
+  );
   let [lateLosses, reusedPorts] = [0, 0];
   for (let second = 5; second < 45; second += 1) {
     const { ports, lost } = await connectForASecond(network, family);

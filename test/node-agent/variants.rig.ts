@@ -9,11 +9,16 @@ const VARIANTS: Readonly<Record<string, Variant>> = {
   "with the retransmissions of a round trip of 100 ms": { rtoMs: 300 },
 };
 
-describe("node agent", { concurrency: 4 }, () => {
+// All scenes of a group start together. The set-up of a scene blocks this process for seconds, so a running scene could lose its
+// server between a request and the response. Its client would then have nothing to send again.
+describe("node agent in other networks", { concurrency: true }, () => {
   for (const [name, variant] of Object.entries(VARIANTS)) {
     test(`dead, ${name}`, (t) => play(t, DEAD, variant));
     test(`wrong, ${name}`, (t) => play(t, WRONG, variant));
   }
+});
+
+describe("node agent in rare situations", { concurrency: true }, () => {
   test("a packet that passes the rules twice is no retransmission", (t) => play(t, SEEN_TWICE));
   test("a node port at a new address of the node is left alone", (t) => play(t, NEW_ADDRESS));
   for (const signal of ["SIGKILL", "SIGSTOP"] as const)
