@@ -13,6 +13,7 @@ const configure = await enterOwnNetwork(async () => ({ KUBECTL: await findKubect
 writeFileSync("/proc/sys/net/ipv4/tcp_wmem", "4096 2097152 4194304");
 const { shop, expectAlerts } = await useMonitoredShop();
 const { east, north } = shop;
+const limitedConnections = new Set<string>();
 
 /** Drops the packets that match, until the result is disposed of. */
 function dropPackets(match: string): Disposable {
@@ -33,6 +34,8 @@ function limitUpload({ daemon, ports }: RunningCluster, rate: string): void {
     // An id must be unique for each connection, and has at most four hexadecimal digits.
     const id = `1:${Math.max(Number(from), Number(to)).toString(16)}`;
     configure(`tc class replace dev lo parent 1: classid ${id} htb rate ${rate} quantum 1500`);
+    if (limitedConnections.has(id)) continue;
+    limitedConnections.add(id);
     configure(
       `iptables -w -t mangle -A OUTPUT -p tcp --sport ${from} --dport ${to} -m length --length 70: -j CLASSIFY --set-class ${id}`,
     );
@@ -56,6 +59,8 @@ test("a firewall in front of a DNS server fires CausewayDnsDown", async () => {
 test("more changes than the links can carry fire CausewayPropagationSlow, and later CausewayPeerLags", async () => {
   configure("tc qdisc add dev lo root handle 1: htb");
   limitUpload(east, "24kbit");
+  // A daemon may replace a slow connection with a new one, which needs the limit too.
+  using limiting = setInterval(() => limitUpload(east, "24kbit"), 2_000);
   using _changes = keepChanging(east, "orders");
   await expectAlerts("east CausewayPropagationSlow");
   await expectAlerts(
@@ -63,6 +68,7 @@ test("more changes than the links can carry fire CausewayPropagationSlow, and la
     "east CausewayPeerLags west",
     "east CausewayPeerLags north",
   );
+  clearInterval(limiting);
   // Without any limit, the queued changes would arrive at once, and the peers would report TooManyHeads.
   limitUpload(east, "160kbit");
 });
