@@ -214,6 +214,13 @@ const QUERIES: readonly Difference[] = [
     when: (ours, theirs) => ours.flags.tc && theirs.flags.tc && ours.answers.length > 0,
   },
   {
+    servers: ["knot", "nsd"],
+    aspects: ["answers"],
+    name: "a truncated answer has no records",
+    because: "it may keep a part of the set (RFC 2181, 9), which clients without TCP need",
+    when: (ours, theirs) => ours.flags.tc && theirs.flags.tc && theirs.answers.length === 0,
+  },
+  {
     servers: ["bind"],
     aspects: ["answers", "additionals", "flag tc"],
     name: "fewer records fit if the question has upper-case letters",
