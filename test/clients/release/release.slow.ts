@@ -108,8 +108,15 @@ for (const [architecture, emulator] of [
       runTool("chroot", [`--userspec=${config.User}`, root, ...emulation, ...command]);
     assert.equal(await start(...config.Entrypoint, "--version"), `${VERSION}\n`);
     assert.match(await start(...config.Entrypoint, "certificate", "--help"), /Usage: causeway certificate/);
-    assert.match(await start("/usr/local/bin/nft", "--version"), /^nftables v1\.0\.6 /);
-    assert.match(await start("/usr/local/bin/conntrack", "--version"), /^conntrack v/);
+    for (const [program, version] of [
+      ["nft", /^nftables v1\.0\.6 /],
+      ["conntrack", /^conntrack v/],
+    ] as const) {
+      const output = start(`/usr/local/bin/${program}`, "--version");
+      // Both first open a socket to netfilter, which QEMU does not emulate. That error still shows that they have all their libraries.
+      if (emulation.length > 0) await assert.rejects(output, /Protocol not supported/);
+      else assert.match(await output, version);
+    }
 
     const { components } = JSON.parse(read(FILES.sbom)) as Sbom;
     const listed = new Set(components.map(({ name, version }) => `${name}@${version}`));
