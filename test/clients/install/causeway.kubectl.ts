@@ -20,7 +20,7 @@ import {
 import { parseClusterId } from "../../../src/model/names.ts";
 import { fingerprints } from "../../../src/setup/ca-fingerprints.ts";
 import type { Member } from "../../../src/setup/members.ts";
-import type { ConfigMap } from "../../../src/setup/object-types.ts";
+import type { ConfigMap, KubeObject } from "../../../src/setup/object-types.ts";
 import { readSecret } from "../../cli/install/empty-api.ts";
 import type { ServiceExport } from "../../cluster/support/objects.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -304,7 +304,7 @@ test("uninstall --crds keeps the CRDs that other projects share", async () => {
 
 test("after uninstall --crds, an export says to install again, and that works", async () => {
   const readReady = async () =>
-    (await east.api.get<ServiceExport>(ORDERS_EXPORT))?.status?.conditions?.find(
+    (await east.api.get<KubeObject & ServiceExport>(ORDERS_EXPORT))?.status?.conditions?.find(
       ({ type }) => type === "Ready",
     );
   await ok("uninstall --context=east --yes --crds --drain=0");
