@@ -9,8 +9,8 @@ const VARIANTS: Readonly<Record<string, Variant>> = {
   "with the retransmissions of a round trip of 100 ms": { rtoMs: 300 },
 };
 
-// All scenes of a group start together. The set-up of a scene blocks this process for seconds, so a running scene could lose its
-// server between a request and the response. Its client would then have nothing to send again.
+// All scenes of a group start together, so that their set-ups end before any scene runs. A set-up blocks this process for seconds.
+// A running scene could then lose its server between a request and the response, and its client would have nothing to send again.
 describe("node agent in other networks", { concurrency: true }, () => {
   for (const [name, variant] of Object.entries(VARIANTS)) {
     test(`dead, ${name}`, (t) => play(t, DEAD, variant));

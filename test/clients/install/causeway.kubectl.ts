@@ -302,7 +302,7 @@ test("uninstall --crds keeps the CRDs that other projects share", async () => {
   await ok("uninstall --context=west --yes --crds");
 });
 
-test("after uninstall --crds, an export says to install again, and that works", async () => {
+test("after uninstall --crds, the condition of an export advises to install again, and that works", async () => {
   const readReady = async () =>
     (await east.api.get<KubeObject & ServiceExport>(ORDERS_EXPORT))?.status?.conditions?.find(
       ({ type }) => type === "Ready",

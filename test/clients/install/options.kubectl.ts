@@ -114,7 +114,7 @@ test("install merges several files of --config in their order", async () => {
   );
 });
 
-test("install keeps the settings of a blank group, and names null", async () => {
+test("install keeps the settings of a blank group, and suggests null to reset them", async () => {
   const before = await readSettings();
   const output = await ok(withConfig("log:\nfailover:\n  default:\n    minReady: 2\n    panicPercent: 60"));
   assert.deepEqual(output.match(/(?<=^- the blank group )\w+/gm), ["log"]);

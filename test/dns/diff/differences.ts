@@ -217,7 +217,7 @@ const QUERIES: readonly Difference[] = [
     servers: ["knot", "nsd"],
     aspects: ["answers"],
     name: "a truncated answer has no records",
-    because: "it may keep a part of the set (RFC 2181, 9), which clients without TCP need",
+    because: "a server may keep a part of the set (RFC 2181, 9), which clients without TCP need",
     when: (ours, theirs) => ours.flags.tc && theirs.flags.tc && theirs.answers.length === 0,
   },
   {

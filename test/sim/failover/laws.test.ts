@@ -25,6 +25,9 @@ test("the forecast for the end of a pause has no hold for pods whose nodes are s
 test("the law about pauses excepts a hold that ended during an isolation", () =>
   playFailover(30_148, "laws"));
 
+test("the law about pauses excepts the hold after an isolation that began during a hold", () =>
+  playFailover(41_078, "laws"));
+
 test("no missing pod counts with returnSeconds 0 if a pause lets a silent cluster expire", () =>
   playFailover(30_177, "laws"));
 

@@ -156,19 +156,46 @@ export function keepsFirstPods({ rules }: Setup, { state }: Step, paused: Views,
 }
 
 /**
- * Whether `Freeze` keeps a cluster that has left its hold because its pods responded. Without the check, it has failed again instead.
+ * Whether `Freeze` has covered a cluster in only one of the runs, because a hold kept the traffic from it in the other.
  * @param base the run with the check, up to the same step as `unchecked`
  */
-export function isFrozenAfterHold(base: readonly Moments[], unchecked: readonly Moments[]): boolean {
-  return [...clustersByName(base.at(-1)!.last)].some(([name, { eligibility }]) => {
-    if (!isFrozen(eligibility)) return false;
+export function isFrozenInOneRunOnly(base: readonly Moments[], unchecked: readonly Moments[]): boolean {
+  return [...clustersByName(base.at(-1)!.last)].some(([name, { cluster }]) => {
     const statesIn = (run: readonly Moments[]) =>
       run.map(({ last }) => clustersByName(last).get(name)?.eligibility);
-    const without = statesIn(unchecked);
-    const lastUse = without.findLastIndex(
-      (each) => !each || !(hasFailed(each) || each.kind === "recovering"),
+    const [checked, without] = [statesIn(base), statesIn(unchecked)];
+    const hasTraffic = base.map(({ last }) =>
+      Object.values(readShares(last)).some((shares) => cluster in shares),
     );
-    const firstHold = without.findIndex((each, at) => at > lastUse && each?.kind === "recovering");
-    return firstHold >= 0 && statesIn(base.slice(firstHold)).some((each) => each?.kind === "responsive");
+    return isFrozenAfterHold(checked, without) || isHeldAfterIsolation(checked, without, hasTraffic);
   });
+}
+
+/** The eligibility of one cluster after each step. */
+type States = readonly ImportedCluster["eligibility"][];
+
+/** Whether `Freeze` keeps a cluster that has left its hold because its pods responded. Without the check, it has failed again instead. */
+function isFrozenAfterHold(checked: States, without: States): boolean {
+  if (!isFrozen(checked.at(-1))) return false;
+  const lastUse = without.findLastIndex((each) => !each || !(hasFailed(each) || each.kind === "recovering"));
+  const firstHold = without.findIndex((each, at) => at > lastUse && each?.kind === "recovering");
+  return firstHold >= 0 && checked.slice(firstHold).some((each) => each?.kind === "responsive");
+}
+
+/**
+ * Whether the cluster's hold follows an isolation that began while an earlier hold kept all traffic from it. Without the check, it
+ * had no such hold, and was frozen instead.
+ */
+function isHeldAfterIsolation(checked: States, without: States, hasTraffic: readonly boolean[]): boolean {
+  const kinds = checked.map((each) => each?.kind);
+  const lastSilence = kinds.findLastIndex((kind) => kind !== "recovering");
+  const beforeSilence = kinds.findLastIndex((kind, at) => at <= lastSilence && kind !== "unreachable");
+  return (
+    kinds.at(-1) === "recovering" &&
+    kinds[lastSilence] === "unreachable" &&
+    kinds[beforeSilence] === "recovering" &&
+    !hasTraffic[beforeSilence] &&
+    without[beforeSilence]?.kind !== "recovering" &&
+    isFrozen(without[lastSilence])
+  );
 }

@@ -18,7 +18,7 @@ import {
   hasLostStandby,
   hasOnlyFailedPods,
   isBeyondStored,
-  isFrozenAfterHold,
+  isFrozenInOneRunOnly,
   isInUse,
   isKeptByLimit,
   keepsFirstPods,
@@ -276,7 +276,7 @@ async function checkPauses(history: History, base: readonly Moments[], judge: Ju
     const areAlike =
       haveReturnsEnded(paused, last) &&
       !keepsFirstPods(history.setup, step, paused, last) &&
-      !isFrozenAfterHold(base.slice(0, at + 1), unchecked.slice(0, at + 1));
+      !isFrozenInOneRunOnly(base.slice(0, at + 1), unchecked.slice(0, at + 1));
     hasAgreed = step.state.isPaused && (hasAgreed || areAlike);
     if (hasAgreed)
       judge.check("a pause is the same as no check", at, () =>
