@@ -8,7 +8,7 @@ import { partsOf, routesOf } from "../../../../src/resolve/traffic/routes.ts";
 import { CART } from "../../../resolve/builders.ts";
 import { isIsolated, type Setup, type State } from "./history.ts";
 import type { Moments, Views } from "./run.ts";
-import { clustersByName, clustersOf, readShares, sizeOf } from "./shares.ts";
+import { clustersByName, clustersOf, namesWithTraffic, readShares, sizeOf } from "./shares.ts";
 import { calmSecondsOf, type Step } from "./steps.ts";
 
 /** Whether no endpoint can take over, so that the failed ones are used again. Without a policy, no cluster needs a tier. */
@@ -160,13 +160,11 @@ export function keepsFirstPods({ rules }: Setup, { state }: Step, paused: Views,
  * @param base the run with the check, up to the same step as `unchecked`
  */
 export function isFrozenInOneRunOnly(base: readonly Moments[], unchecked: readonly Moments[]): boolean {
-  return [...clustersByName(base.at(-1)!.last)].some(([name, { cluster }]) => {
+  return [...clustersByName(base.at(-1)!.last).keys()].some((name) => {
     const statesIn = (run: readonly Moments[]) =>
       run.map(({ last }) => clustersByName(last).get(name)?.eligibility);
     const [checked, without] = [statesIn(base), statesIn(unchecked)];
-    const hasTraffic = base.map(({ last }) =>
-      Object.values(readShares(last)).some((shares) => cluster in shares),
-    );
+    const hasTraffic = base.map(({ last }) => namesWithTraffic(last).has(name));
     return isFrozenAfterHold(checked, without) || isHeldAfterIsolation(checked, without, hasTraffic);
   });
 }

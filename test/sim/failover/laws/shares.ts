@@ -46,6 +46,19 @@ export function clustersByName(views: Views): ReadonlyMap<string, ImportedCluste
   return named;
 }
 
+/** The keys of {@link clustersByName} whose cluster has a share. */
+export function namesWithTraffic(views: Views): ReadonlySet<string> {
+  const inside = [...views].flatMap(([name, view]) =>
+    readPorts(name, view).flatMap(([, shares]) =>
+      Object.keys(shares).map((cluster) => `${name}: ${cluster}`),
+    ),
+  );
+  const outside = Object.keys(readShares(views)[OUTSIDE]!).map(
+    (cluster) => `${CART}, ${OUTSIDE}: ${cluster}`,
+  );
+  return new Set([...inside, ...outside]);
+}
+
 /** A result leaves out a size that equals the number of pods. */
 export function sizeOf({ size, backingPods, endpoints }: ImportedCluster): number {
   return size?.pods ?? backingPods?.total ?? endpoints.filter(({ endpoint }) => isPresent(endpoint)).length;
