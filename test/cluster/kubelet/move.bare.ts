@@ -131,7 +131,7 @@ function addressInWest(ordinal: number): Promise<string> {
   return west.kubectl.ok(`-n db get pod etcd-${ordinal} -o jsonpath={.status.podIP}`);
 }
 
-/** Waits until both clusters deny the name. Their CoreDNS has `cache 30`, so it then repeats that answer for a while. */
+/** Waits until both clusters deny the name of a pod that runs nowhere. */
 async function untilDenied(ordinal: number): Promise<void> {
   for (const cluster of [east, west]) {
     const check = async () => assert.match(await dig(cluster, nameOf(ordinal)), /status: NXDOMAIN/);
@@ -188,7 +188,7 @@ describe("an application moves from east to west", ON_REAL_NODES, () => {
         renameSync(join(volumeOf(east, ordinal), data), join(volumeOf(west, ordinal), data));
         await untilDenied(ordinal);
         await shell.run(`N=${ordinal}\n${start}`);
-        // The page's loop must have waited for the caches, so the first lookup has the new address.
+        // The page's loop has waited for the name in each cluster, so the first lookup has the new address.
         for (const cluster of [east, west])
           assert.equal(
             (await dig(cluster, `+short ${nameOf(ordinal)}`)).trim(),
