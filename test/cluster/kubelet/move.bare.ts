@@ -12,6 +12,7 @@ import { WAIT } from "../install/user.ts";
 import { unplug } from "../support/packets.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
 import { isOf } from "../support/traffic.ts";
+import { restartCoreDns } from "../truth/faults.ts";
 import type { Write } from "./etcd-client-process.ts";
 import { east, ON_REAL_NODES, shell, untilHealthy, west } from "./shop.ts";
 
@@ -131,10 +132,28 @@ function addressInWest(ordinal: number): Promise<string> {
   return west.kubectl.ok(`-n db get pod etcd-${ordinal} -o jsonpath={.status.podIP}`);
 }
 
-/** Waits until both clusters deny the name of a pod that runs nowhere. */
+/**
+ * Lets CoreDNS cache `cluster.local` for 30 s, which kubeadm turns off. Only one replica remains, because the page's loop
+ * is not enough for several caches.
+ */
+async function enableDnsCache(cluster: TestCluster): Promise<void> {
+  const { kubectl } = cluster;
+  const original = await kubectl.ok("-n kube-system get configmap coredns -o jsonpath={.data.Corefile}");
+  const Corefile = original.replaceAll(/^ *disable (success|denial) cluster\.local\n/gm, "");
+  await kubectl.ok("-n kube-system patch configmap coredns -p", [JSON.stringify({ data: { Corefile } })]);
+  await kubectl.ok("-n kube-system scale deployment coredns --replicas=1");
+  await restartCoreDns(cluster);
+}
+
+/** Waits until both clusters deny the name of a pod that runs nowhere, and east has just cached that answer. */
 async function untilDenied(ordinal: number): Promise<void> {
-  for (const cluster of [east, west]) {
-    const check = async () => assert.match(await dig(cluster, nameOf(ordinal)), /status: NXDOMAIN/);
+  for (const cluster of [west, east]) {
+    const check = async () => {
+      const response = await dig(cluster, nameOf(ordinal));
+      assert.match(response, /status: NXDOMAIN/);
+      // Only a cache counts the TTL down from 30.
+      if (cluster === east) assert.match(response, /\s2\d\s+IN\s+SOA\s/);
+    };
     await until(`${cluster.id} to deny ${nameOf(ordinal)}`, check, WAIT.timeoutMs);
   }
 }
@@ -173,7 +192,8 @@ describe("an application moves from east to west", ON_REAL_NODES, () => {
     await untilOrdersAnswers(east, west);
   });
 
-  test("no write fails in either cluster while the members of etcd move", async (t) => {
+  test("no write fails in either cluster while the members of etcd move, although east caches denied names", async (t) => {
+    await enableDnsCache(east);
     await follow("## Prepare a StatefulSet");
     await startClient(west);
     await untilAllMembersWork();
