@@ -4,7 +4,10 @@ import { test } from "node:test";
 import type { DataPlane } from "../../../src/model/data-plane.ts";
 import { playFailover, playWrites, WORLDS, type WorldName } from "./play.ts";
 
-const SEEDS = 8;
+/** One seed for each data plane, even and odd ones: see play.ts. The weekly job plays 2,000 others. */
+const SEEDS = [0, 3, 4, 7];
+/** More seeds for the worlds `paths` and `probes`, in which a seed has only two outages. */
+const OUTAGE_SEEDS = [1, 2, 5, 6, 8, 9, 10, 11, 12, 13, 14, 15];
 /** Seeds that have found a fault. */
 const REGRESSIONS = {
   9: "an IP family is removed while the derived Service has a selector",
@@ -31,7 +34,7 @@ async function playWritesAndClients(seed: number, dataPlane?: DataPlane): Promis
   for (const world of ["writes", "clients"] as const) await playFailover(seed, world, dataPlane);
 }
 
-for (let seed = 0; seed < SEEDS; seed += 1)
+for (const seed of SEEDS)
   for (const world of Object.keys(WORLDS) as WorldName[])
     test(`failover keeps its rules under random changes (world ${world}, seed ${seed})`, () =>
       playFailover(seed, world));
@@ -87,11 +90,11 @@ test("clients reach another primary only after a promotion", async () => {
 });
 
 test("the path check moves traffic in time, and only with evidence", async () => {
-  for (let seed = SEEDS; seed < 2 * SEEDS; seed += 1) await playFailover(seed, "paths");
+  for (const seed of OUTAGE_SEEDS) await playFailover(seed, "paths");
 });
 
 test("probes move traffic from programs that hang, also beside other failures and across a restart", async () => {
-  for (let seed = SEEDS; seed < 2 * SEEDS; seed += 1) await playFailover(seed, "probes");
+  for (const seed of OUTAGE_SEEDS) await playFailover(seed, "probes");
 });
 
 test("Freeze survives a restart at which gossip has returned, but not the path", () =>
