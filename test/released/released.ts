@@ -18,12 +18,15 @@ export const RELEASES = [
 export type Release = (typeof RELEASES)[number];
 
 /**
- * The releases whose daemons are replaced by today's, and back. That takes about a minute for each, so only the weekly job sets
- * `ALL_RELEASES`. The stored state and the interface of every release are always tested.
+ * Returns the first and the last of these releases, so that a slow test does not take longer with each release. With the variable
+ * `ALL_RELEASES`, which the weekly job sets, it returns all of them.
  */
-export const RELEASES_TO_UPGRADE: readonly Release[] = process.env.ALL_RELEASES
-  ? RELEASES
-  : [RELEASES[0], ...RELEASES.slice(-2)];
+export function sampleOf(releases: readonly Release[]): readonly Release[] {
+  return process.env.ALL_RELEASES ? releases : [...new Set([releases[0]!, releases.at(-1)!])];
+}
+
+/** The releases whose running daemons are replaced by today's, and back. */
+export const RELEASES_TO_UPGRADE: readonly Release[] = sampleOf(RELEASES);
 
 /** The releases that report version 0.1.0. They have no attached Services, import reports or checks of paths and nodes. */
 export const EARLY_RELEASES: readonly Release[] = RELEASES.slice(0, 2);

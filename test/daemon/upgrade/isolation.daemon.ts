@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { DEMO_HOST } from "../../../src/demo/ports.ts";
-import { RELEASES_WITH_ISOLATIONS, releasedStateAfter } from "../../released/released.ts";
+import { RELEASES_WITH_ISOLATIONS, releasedStateAfter, sampleOf } from "../../released/released.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startDemoOnFreePorts } from "../../support/start-demo.ts";
 import { ready } from "../demo-clusters.ts";
@@ -12,7 +12,7 @@ import { endpointsIn, expectInUse } from "./observe.ts";
 
 const FIRST_PORT_BASE = 20_300;
 
-for (const release of RELEASES_WITH_ISOLATIONS)
+for (const release of sampleOf(RELEASES_WITH_ISOLATIONS))
   test(`the isolation, the hold under Freeze and the mixed regions of ${release} continue`, async () => {
     using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-isolation-`);
     mkdirSync(`${folder.path}/east`);

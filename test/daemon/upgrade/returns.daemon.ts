@@ -5,7 +5,12 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { DEPLOYMENTS } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
-import { RELEASES_TO_UPGRADE, RELEASES_WITH_RETURNS, releasedStateAfter } from "../../released/released.ts";
+import {
+  RELEASES_TO_UPGRADE,
+  RELEASES_WITH_RETURNS,
+  releasedStateAfter,
+  sampleOf,
+} from "../../released/released.ts";
 import { extractRelease, whyNoRelease } from "../../released/source.ts";
 import { eventually } from "../../support/eventually.ts";
 import { openDemoClusters, ready, status, verdictOf } from "../demo-clusters.ts";
@@ -15,7 +20,7 @@ import { CART, expectInUse } from "./observe.ts";
 /** A daemon that starts slowly must not count as a failed cluster, which would begin a hold of its own. */
 const PATIENT = { gossip: { unknownSeconds: 120 } };
 
-for (const release of RELEASES_WITH_RETURNS)
+for (const release of sampleOf(RELEASES_WITH_RETURNS))
   describe(`returns of ${release}`, () => {
     test("a return, a hold, a pause and the drain of a service continue", async () => {
       await using clusters = await openDemoClusters([], PATIENT, {

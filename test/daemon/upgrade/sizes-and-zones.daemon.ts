@@ -2,7 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { parseHostPort } from "../../../src/model/network/host-port.ts";
-import { RECORDED_OUTSIDE, RELEASES_WITH_ZONES, releasedStateAfter } from "../../released/released.ts";
+import {
+  RECORDED_OUTSIDE,
+  RELEASES_WITH_ZONES,
+  releasedStateAfter,
+  sampleOf,
+} from "../../released/released.ts";
 import { eventually } from "../../support/eventually.ts";
 import { dig, openDemoClusters, status } from "../demo-clusters.ts";
 import { allConnected } from "./observe.ts";
@@ -17,7 +22,7 @@ async function askFromOutside(cluster: RunningCluster): Promise<readonly number[
   return ["10.10.", "10.20."].map((prefix) => addresses.filter((each) => each.startsWith(prefix)).length);
 }
 
-for (const release of RELEASES_WITH_ZONES)
+for (const release of sampleOf(RELEASES_WITH_ZONES))
   for (const { outcome, agoMs, addresses, zone } of [
     { outcome: "still count after a minute", agoMs: 60_000, addresses: [1, 5], zone: "" },
     { outcome: "have ended after two days", agoMs: 48 * 3_600_000, addresses: [1, 0], zone: "us-a" },
