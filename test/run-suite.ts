@@ -1,7 +1,6 @@
 /** `node test/run-suite.ts quick|heavy [--FLAG=VALUE …]` runs one of the suites of `suites.ts`. */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { resolve } from "node:path";
 import { heavyFiles, quickFiles } from "./suites.ts";
 
 /**
@@ -51,5 +50,5 @@ process.execve!(
     ...flags,
     `${folder}/*.js`,
   ],
-  { NODE_COMPILE_CACHE: resolve(".causeway/compile-cache"), ...process.env },
+  process.env,
 );

@@ -3,6 +3,7 @@ import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { Demo } from "../../src/demo/demo.ts";
 import { KUBERC_IN_SHELL } from "../support/kuberc.ts";
+import { LESS_CPU } from "../support/less-cpu.ts";
 
 /** Runs the commands of a document as a reader would paste them. */
 
@@ -79,7 +80,7 @@ exit 1
   chmodSync(`${bin}/dig`, 0o755);
   const { PATH = "" } = process.env;
   const real = kubectl.includes("/") ? `${kubectl.slice(0, kubectl.lastIndexOf("/"))}:${PATH}` : PATH;
-  const env = { ...KUBERC_IN_SHELL, HOME: folder, REAL_PATH: real, PATH: `${bin}:${real}` };
+  const env = { ...LESS_CPU, ...KUBERC_IN_SHELL, HOME: folder, REAL_PATH: real, PATH: `${bin}:${real}` };
   return new Promise((resolve, reject) => {
     const options = { cwd: folder, env, timeout: RUN_TIMEOUT_MS };
     execFile("sh", ["-euxc", commands], options, (error, stdout, stderr) => {

@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { findProgram } from "../cluster/programs/programs.ts";
+import { LESS_CPU } from "../support/less-cpu.ts";
 
 const RUN_TIMEOUT_MS = 60_000;
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
-/** With fewer garbage collections, a program in Go starts faster. */
-const GOGC = "400";
 
 export interface Outcome {
   readonly code: number;
@@ -22,7 +21,13 @@ export class Kubectl {
   constructor(program: string, kubeconfig: string, home: string) {
     this.#program = program;
     const { PATH } = process.env;
-    this.#environment = { PATH, HOME: home, KUBECONFIG: kubeconfig, KUBECACHEDIR: `${home}/cache`, GOGC };
+    this.#environment = {
+      ...LESS_CPU,
+      PATH,
+      HOME: home,
+      KUBECONFIG: kubeconfig,
+      KUBECACHEDIR: `${home}/cache`,
+    };
   }
 
   /** Returns another client, such as Helm, with the same kubeconfig and home folder. */

@@ -71,7 +71,7 @@ async function openSomewhere(
     replicas: 2,
     replicated,
     keepState: stateOf !== undefined,
-    ...(programOf && { programOf }),
+    programOf: (cluster) => programOf?.(cluster) ?? process.env.TEST_DAEMON,
     settings: {
       gossip: { unknownSeconds: 5 },
       replica: { leaseMs: 3_000, renewMs: 2_000, retryMs: 500 },

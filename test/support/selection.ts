@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { globSync, mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { LESS_CPU } from "./less-cpu.ts";
 import type { ReportedTest } from "./ran-tests-reporter.ts";
 
 const REPORTER = join(import.meta.dirname, "ran-tests-reporter.ts");
@@ -55,7 +56,10 @@ export class TestSelection {
       `--test-reporter=${REPORTER}`,
     ];
     const files = args.filter((arg) => !arg.startsWith("-"));
-    const runner = spawn(process.execPath, ["--test", ...flags, ...files], { stdio: "inherit", env });
+    const runner = spawn(process.execPath, ["--test", ...flags, ...files], {
+      stdio: "inherit",
+      env: { ...LESS_CPU, ...env },
+    });
     signal?.addEventListener("abort", () => runner.kill("SIGTERM"));
     const [code] = (await once(runner, "exit")) as [number | null];
     if (code === 0) this.#record(readFileSync(report, "utf8"));

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
+import { LESS_CPU } from "../../support/less-cpu.ts";
 import { NAMESPACES } from "./runs.ts";
 
 export interface ProcessSpec {
@@ -48,7 +49,7 @@ export class ManagedProcess implements AsyncDisposable {
     this.#child = spawn("setpriv", ["--pdeathsig", "KILL", ...enter, spec.program, ...spec.args], {
       detached: true,
       stdio: ["ignore", log, log],
-      env: spec.environment ?? process.env,
+      env: spec.environment ?? { ...LESS_CPU, ...process.env },
     });
     closeSync(log);
     this.#child.once("error", (error) =>

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { PROJECT } from "../../../deploy/release/project.ts";
+import { LESS_CPU } from "../../support/less-cpu.ts";
 import { run } from "../commands.ts";
 import { readFacts } from "../harness/facts.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
@@ -47,7 +48,7 @@ export class Shell {
   run(commands: string, cluster?: TestCluster): Promise<string> {
     const path = [...this.#path, dirname(this.#facts.kubectl), process.env.PATH];
     const { kubeconfig } = cluster?.facts ?? this.#facts;
-    const environment = { HOME: this.folder, PATH: path.join(":"), KUBECONFIG: kubeconfig };
+    const environment = { ...LESS_CPU, HOME: this.folder, PATH: path.join(":"), KUBECONFIG: kubeconfig };
     return run("sh", ["-euc", commands], { folder: this.folder, environment, timeoutMs: WAIT.timeoutMs });
   }
 }
