@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { EXTERNAL_TURN_MS, TICK_MS } from "../../src/health/sampler.ts";
 import { DEFAULT_RULES } from "../../src/model/failover.ts";
 import { CART, EAST, HTTP, makeEndpoint, WEST, wishes } from "../resolve/builders.ts";
 import {
@@ -255,6 +256,21 @@ for (const failed of [["192.0.2.1"], ["192.0.2.1", "192.0.2.2"]])
     assert.deepEqual(world.avoided(), failed);
     assert.equal(world.west.state, "notChecked");
   });
+
+test("HealthCheck leaves a load balancer within 13 s, at whatever time between two handshakes it fails", async () => {
+  const address = "192.0.2.1";
+  for (let delayMs = 0; delayMs < EXTERNAL_TURN_MS; delayMs += 2 * TICK_MS) {
+    using world = await startWorld((world) => {
+      world.setPeer(WEST, "connected", { network: "far" });
+      world.export("shop/cart", [makeEndpoint(address)], { state: { backingPods: { ready: 3, total: 3 } } });
+    });
+    await world.run(delayMs);
+    world.network.fail(({ host }) => host === address);
+    // Of the manual's 15 s, the writes and kube-proxy need the rest.
+    await world.run(13_000);
+    assert.deepEqual(world.avoided(), [address], `with a delay of ${delayMs} ms`);
+  }
+});
 
 test("HealthCheck concludes a short outage of the whole link, so that it counts for the hold", async () => {
   using world = await startWorld();
