@@ -266,7 +266,7 @@ test("HealthCheck leaves a load balancer within 13 s, at whatever time between t
     });
     await world.run(delayMs);
     world.network.fail(({ host }) => host === address);
-    // Of the manual's 15 s, the writes and kube-proxy need the rest.
+    // The manual states 15 s, which includes 2 s for the writes and kube-proxy.
     await world.run(13_000);
     assert.deepEqual(world.avoided(), [address], `with a delay of ${delayMs} ms`);
   }

@@ -25,9 +25,6 @@ export function sampleOf(releases: readonly Release[]): readonly Release[] {
   return process.env.ALL_RELEASES ? releases : [...new Set([releases[0]!, releases.at(-1)!])];
 }
 
-/** The releases whose running daemons are replaced by today's, and back. */
-export const RELEASES_TO_UPGRADE: readonly Release[] = sampleOf(RELEASES);
-
 /** The releases that report version 0.1.0. They have no attached Services, import reports or checks of paths and nodes. */
 export const EARLY_RELEASES: readonly Release[] = RELEASES.slice(0, 2);
 

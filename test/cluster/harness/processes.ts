@@ -1,7 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
-import { LESS_CPU } from "../../support/less-cpu.ts";
 import { NAMESPACES } from "./runs.ts";
 
 export interface ProcessSpec {
@@ -49,7 +48,7 @@ export class ManagedProcess implements AsyncDisposable {
     this.#child = spawn("setpriv", ["--pdeathsig", "KILL", ...enter, spec.program, ...spec.args], {
       detached: true,
       stdio: ["ignore", log, log],
-      env: spec.environment ?? { ...LESS_CPU, ...process.env },
+      env: spec.environment ?? process.env,
     });
     closeSync(log);
     this.#child.once("error", (error) =>

@@ -133,8 +133,8 @@ function addressInWest(ordinal: number): Promise<string> {
 }
 
 /**
- * Lets CoreDNS cache `cluster.local` for 30 s, which kubeadm turns off. Only one replica remains, because the page's loop
- * is not enough for several caches.
+ * Lets CoreDNS cache `cluster.local` for 30 s, which kubeadm turns off. Also scales it to one replica, because the page's
+ * loop ends as soon as one replica has the new address.
  */
 async function enableDnsCache(cluster: TestCluster): Promise<void> {
   const { kubectl } = cluster;
@@ -192,7 +192,7 @@ describe("an application moves from east to west", ON_REAL_NODES, () => {
     await untilOrdersAnswers(east, west);
   });
 
-  test("no write fails in either cluster while the members of etcd move, although east caches denied names", async (t) => {
+  test("no write fails in either cluster while the members of etcd move, although east caches NXDOMAIN", async (t) => {
     await enableDnsCache(east);
     await follow("## Prepare a StatefulSet");
     await startClient(west);

@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { DEPLOYMENTS } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
-import { EARLY_RELEASES, RELEASES_TO_UPGRADE } from "../../released/released.ts";
+import { EARLY_RELEASES, RELEASES, sampleOf } from "../../released/released.ts";
 import { extractRelease, whyNoRelease } from "../../released/source.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type DemoClusters, dig, exportService, openDemoClusters, ready } from "../demo-clusters.ts";
 import { addressesIn, allConnected, CART, CLUSTERS, endpointsIn, SERVICES } from "./observe.ts";
 
-for (const release of RELEASES_TO_UPGRADE)
+for (const release of sampleOf(RELEASES))
   describe(`daemons of ${release}`, {
     skip: whyNoRelease(),
   }, () => {

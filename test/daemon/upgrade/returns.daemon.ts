@@ -5,12 +5,7 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { DEPLOYMENTS } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
-import {
-  RELEASES_TO_UPGRADE,
-  RELEASES_WITH_RETURNS,
-  releasedStateAfter,
-  sampleOf,
-} from "../../released/released.ts";
+import { RELEASES_WITH_RETURNS, releasedStateAfter, sampleOf } from "../../released/released.ts";
 import { extractRelease, whyNoRelease } from "../../released/source.ts";
 import { eventually } from "../../support/eventually.ts";
 import { openDemoClusters, ready, status, verdictOf } from "../demo-clusters.ts";
@@ -47,8 +42,6 @@ for (const release of sampleOf(RELEASES_WITH_RETURNS))
       await expectInUse(clusters.of("east"), "search", "1 + 0");
       await expectInUse(clusters.of("east"), "stock", "6 + 0");
     });
-
-    if (!RELEASES_TO_UPGRADE.includes(release)) return;
 
     test("a return continues after an upgrade, and after going back", { skip: whyNoRelease() }, async () => {
       using folder = mkdtempDisposableSync(join(tmpdir(), "causeway-released-"));

@@ -4,10 +4,10 @@ import { test } from "node:test";
 import type { DataPlane } from "../../../src/model/data-plane.ts";
 import { playFailover, playWrites, WORLDS, type WorldName } from "./play.ts";
 
-/** One seed for each data plane, even and odd ones: see play.ts. The weekly job plays 2,000 others. */
-const SEEDS = [0, 3, 4, 7];
+/** One seed for each data plane. Odd seeds interrupt long work: see play.ts. The weekly job plays 2,000 others. */
+const SEEDS = [1, 2, 4, 7];
 /** More seeds for the worlds `paths` and `probes`, in which a seed has only two outages. */
-const OUTAGE_SEEDS = [1, 2, 5, 6, 8, 9, 10, 11, 12, 13, 14, 15];
+const OUTAGE_SEEDS = [0, 3, 5, 6, 8, 9, 10, 11, 12, 13, 14, 15];
 /** Seeds that have found a fault. */
 const REGRESSIONS = {
   9: "an IP family is removed while the derived Service has a selector",
