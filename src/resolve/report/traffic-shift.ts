@@ -42,8 +42,12 @@ export function findShift(before: ImportedService, after: ImportedService): Shif
     return { direction: "back", from: NOTHING, to: routeText(after), cause };
   }
   if (isRelearnedAfterRestart(before, after)) return undefined;
-  const [was, is] = [before, after].map((imported) => ({ imported, routes: routesOf(imported) }));
-  return findShiftByPolicy(was!, is!) ?? findShiftByPort(was!, is!);
+  const [was, is] = [momentOf(before), momentOf(after)];
+  return findShiftByPolicy(was, is) ?? findShiftByPort(was, is);
+}
+
+function momentOf(imported: ImportedService): Moment {
+  return { imported, routes: routesOf(imported) };
 }
 
 /** Quick check for a service without a policy: true means that its traffic has not moved. Reads only samples of the endpoints. */
@@ -118,7 +122,9 @@ export function describeSharing(before: ImportedService, after: ImportedService)
 export function findRecovery(before: ImportedService, after: ImportedService): Shift | undefined {
   if (!isShared(before) || isShared(after)) return undefined;
   const [from, to] = [routeText(before), routeText(after)];
-  return from === to ? undefined : { direction: "back", from, to, cause: causeOf(after) || RECOVERED };
+  if (from === to) return undefined;
+  const cause = causeOf(after) || whyLost(momentOf(before), momentOf(after)) || RECOVERED;
+  return { direction: "back", from, to, cause };
 }
 
 export function isShared(imported: ImportedService): boolean {
@@ -217,11 +223,18 @@ function whyReturned(before: Moment, after: Moment, clusters: readonly ClusterId
   if (first === undefined) return RECOVERED;
   if (recovered.length > 0)
     return `${recovered.join(", ")} ${recovered.length === 1 ? "has" : "have"} recovered`;
+  const share = percentText(partOf(after.routes, first)?.meantRatio ?? 0);
+  return (
+    whyLost(before, after) ??
+    `the ready pods have changed, so ${first} should now receive ${share} of the traffic`
+  );
+}
+
+/** Explains why a cluster has lost its traffic. Undefined if no cluster has, or if that cluster still works. */
+function whyLost(before: Moment, after: Moment): string | undefined {
   const [lost] = usedBy(...before.routes).difference(usedBy(...after.routes));
   const part = lost && partOf(after.routes, lost);
-  if (part && !WORKING.has(part.because)) return reasonText(after.imported, part);
-  const share = percentText(partOf(after.routes, first)?.meantRatio ?? 0);
-  return `the ready pods have changed, so ${first} should now receive ${share} of the traffic`;
+  return part && !WORKING.has(part.because) ? reasonText(after.imported, part) : undefined;
 }
 
 const WORKING: ReadonlySet<Reason | undefined> = new Set(["preferred", "othersPreferred", "shareTooSmall"]);

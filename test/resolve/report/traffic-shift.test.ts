@@ -350,3 +350,7 @@ test("findShift ignores changes within the clusters that have the traffic", () =
     "a policy that begins moves nothing here",
   );
 });
+
+test("findRecovery names the failure if a spill ends because the farther cluster fails", () => {
+  assert.equal(findRecovery(cart(1, 2), cart(1, 0))?.cause, "west has 0 of 2 endpoints ready");
+});
