@@ -162,6 +162,8 @@ export const THIRD_CLUSTER_CASES: readonly Case[] = [
     needsThird: true,
     async run(stage) {
       const server = stage.set.third!;
+      // Stop the client that this case does not judge. With three clusters and two clients, `status` gets too little CPU time.
+      stage.undo.use(stage.shop.pauseClient());
       const shop = await stage.openShop("balanced", { server, serviceSpec: { type: "LoadBalancer" } });
       const rule = `PREROUTING -t raw -d ${loadBalancerRange(server)} -p tcp ! --dport 7300 -j DROP`;
       const apply = () => addRule(server.facts.nodes, rule, stage.undo);

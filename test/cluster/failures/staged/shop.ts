@@ -92,15 +92,18 @@ export class Shop implements AsyncDisposable {
     await Promise.all(this.services.map((service) => this.#export(service)));
     this.#ips.set(CONTROL, (await client.service(namespace, this.services[0]!.name))!.spec.clusterIP!);
     await untilServiceRulesExist(this.clientPod.node, [...this.#ips.values()]);
-    const targets = Object.fromEntries([...this.#ips].map(([name, ip]) => [name, `tcp=${ip}`]));
-    for (const { name, isResolved } of this.services)
-      if (isResolved) targets[name] = `tcp=${name}.${namespace}.svc.clusterset.local`;
-    this.traffic = this.#parts.use(new Traffic(client, targets, { namespace, pod: this.clientPod.name }));
+    this.#startClient();
     await this.untilHealthy();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#parts.disposeAsync();
+  }
+
+  /** Stops the client until disposal, and then discards its earlier results. */
+  pauseClient(): Disposable {
+    this.traffic[Symbol.dispose]();
+    return { [Symbol.dispose]: () => this.#startClient() };
   }
 
   /** Starts pods in the server's cluster. Default: as many as at first, on the same nodes. */
@@ -237,6 +240,14 @@ export class Shop implements AsyncDisposable {
     const earlier = this.routesOf(service, 0).filter((route) => route.atMs <= atMs);
     const used = new Set(earlier.flatMap(({ inUse }) => inUse));
     return [...used.difference(new Set(earlier.at(-1)!.inUse))];
+  }
+
+  #startClient(): void {
+    const { namespace, client } = this;
+    const targets = Object.fromEntries([...this.#ips].map(([name, ip]) => [name, `tcp=${ip}`]));
+    for (const { name, isResolved } of this.services)
+      if (isResolved) targets[name] = `tcp=${name}.${namespace}.svc.clusterset.local`;
+    this.traffic = this.#parts.use(new Traffic(client, targets, { namespace, pod: this.clientPod.name }));
   }
 
   async #startOwnPods(): Promise<void> {
