@@ -123,8 +123,22 @@ export function findRecovery(before: ImportedService, after: ImportedService): S
   if (!isShared(before) || isShared(after)) return undefined;
   const [from, to] = [routeText(before), routeText(after)];
   if (from === to) return undefined;
-  const cause = causeOf(after) || whyLost(momentOf(before), momentOf(after)) || RECOVERED;
+  const cause = causeOf(after) || whySpillEnded(momentOf(before), momentOf(after));
   return { direction: "back", from, to, cause };
+}
+
+/** A spill ends because the nearer clusters recover, or because the farther ones fail or stop exporting. */
+function whySpillEnded(before: Moment, after: Moment): string {
+  const readyIn = ({ routes }: Moment, cluster: ClusterId) => partOf(routes, cluster)?.ready ?? 0;
+  const used = [...usedBy(...after.routes)];
+  if (used.some((cluster) => readyIn(after, cluster) > readyIn(before, cluster))) return RECOVERED;
+  // A route omits the clusters that have no endpoints.
+  const omitted = [...usedBy(...before.routes)].find(
+    (cluster) => partOf(after.routes, cluster) === undefined,
+  );
+  if (omitted === undefined) return whyLost(before, after) ?? RECOVERED;
+  const exporter = after.imported.clusters.find(({ cluster }) => cluster === omitted);
+  return exporter ? whyUnused(after.imported, exporter) : `${omitted} no longer exports it`;
 }
 
 export function isShared(imported: ImportedService): boolean {

@@ -354,3 +354,19 @@ test("findShift ignores changes within the clusters that have the traffic", () =
 test("findRecovery names the failure if a spill ends because the farther cluster fails", () => {
   assert.equal(findRecovery(cart(1, 2), cart(1, 0))?.cause, "west has 0 of 2 endpoints ready");
 });
+
+test("findRecovery blames the farther cluster only if that has changed", () => {
+  const pods = (net: number, count: number, readyCount = count) =>
+    Array.from({ length: count }, (_, at) =>
+      makeEndpoint(`10.${net}.0.${at + 1}`, { ready: at < readyCount }),
+    );
+  const service = (eastReady: number, westPods?: number) => {
+    const west = westPods === undefined ? [] : [makeState(WEST, {}, pods(2, westPods))];
+    const states = [makeState(EAST, {}, pods(1, 4, eastReady)), ...west];
+    return resolve(states, { failover: wishes({ rules: { minReady: 3 } }) });
+  };
+  const causeOf = (after: ImportedService) => findRecovery(service(2, 2), after)?.cause;
+  assert.equal(causeOf(service(4, 2)), "enough of its endpoints are ready again");
+  assert.equal(causeOf(service(2)), "west no longer exports it");
+  assert.equal(causeOf(service(2, 0)), "west has no endpoints");
+});

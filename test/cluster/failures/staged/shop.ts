@@ -100,7 +100,7 @@ export class Shop implements AsyncDisposable {
     return this.#parts.disposeAsync();
   }
 
-  /** Stops the client until disposal, and then discards its earlier results. */
+  /** Stops the client. Disposing of the result starts a new client, without the earlier results. */
   pauseClient(): Disposable {
     this.traffic[Symbol.dispose]();
     return { [Symbol.dispose]: () => this.#startClient() };
