@@ -24,6 +24,8 @@ const MAX_SHARED_RATE = 20;
 const RUNS = 3;
 /** A change causes work for this long, because a condition gets the new number of endpoints after 30 s. */
 const FOLLOW_UP_SECONDS = 32;
+/** Within this time, an idle daemon begins to collect the garbage of its earlier work: see src/daemon/idle-gc.ts. */
+const IDLE_GC_MS = 30_000;
 /** Limit of the CPU time and the delay, as a multiple of those of the last release. */
 const MAX_RATIO = 1.1;
 
@@ -59,6 +61,8 @@ async function prepare(demo: Demo, services: number): Promise<void> {
   }
   for (const cluster of pair) await untilImported(cluster, services, performance.now());
   for (const { daemon } of pair) await untilAtRest(daemon.pid!);
+  // Wait for the collection after the set-up. Otherwise it can fall into the measurement of only one version.
+  await sleep(IDLE_GC_MS);
 }
 
 function toggleOneEndpoint({ api }: RunningCluster, name: string): void {
