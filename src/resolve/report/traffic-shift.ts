@@ -1,8 +1,8 @@
-import type { ActiveTier, Reason, TrafficRoute } from "../../model/failover.ts";
+import type { ActiveTier, Reason, TierCluster, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { samplesOf } from "../table/compact-endpoints.ts";
-import { activeText, causeText, listCauses, percentText, reasonText } from "../traffic/failover-text.ts";
+import { activeText, listCauses, percentText, reasonText } from "../traffic/failover-text.ts";
 import { isUsed, partOf, partsOf, routesOf } from "../traffic/routes.ts";
 import { isServed, isTerminating, whyNotServed, whyUnused } from "./availability.ts";
 import {
@@ -33,12 +33,13 @@ const RECOVERED = "enough of its endpoints are ready again";
 export function findShift(before: ImportedService, after: ImportedService): Shift | undefined {
   if (isSameOutline(before, after)) return undefined;
   const wasServed = isServed(before);
-  if (!isServed(after))
-    return wasServed
-      ? { direction: "nothing", from: routeText(before), to: NOTHING, cause: whyNotServed(after) }
-      : undefined;
+  if (!isServed(after)) {
+    if (!wasServed) return undefined;
+    const cause = joinCauses(listEndedExports(momentOf(before), after), whyNotServed(after));
+    return { direction: "nothing", from: routeText(before), to: NOTHING, cause };
+  }
   if (!wasServed) {
-    const cause = causeOf(after) || "endpoints are ready";
+    const cause = joinCauses(causesOf(after)) || "endpoints are ready";
     return { direction: "back", from: NOTHING, to: routeText(after), cause };
   }
   if (isRelearnedAfterRestart(before, after)) return undefined;
@@ -78,12 +79,11 @@ function findShiftByPolicy(before: Moment, after: Moment): Shift | undefined {
   const [was, is] = [usedBy(...before.routes), usedBy(...after.routes)];
   if (isSameSet(was, is)) return undefined;
   const route = after.routes.find(isUsed);
-  const causes = [...changes.map(({ text }) => text), ...(route ? listCauses(after.imported, route) : [])];
   return {
     direction: directionOf(changes) ?? compareDistance(after.imported, was, is),
     from: textOf(before.routes.find(isUsed)),
     to: textOf(route),
-    cause: [...new Set(causes)].join("; "),
+    cause: joinCauses(textsOf(changes), route ? listCauses(after.imported, route) : []),
   };
 }
 
@@ -114,7 +114,8 @@ function averageTier({ clusters, failover }: ImportedService, used: ReadonlySet<
  * callers report only long ones.
  */
 export function describeSharing(before: ImportedService, after: ImportedService): Shift {
-  const cause = causeOf(after) || "nearer clusters have too few ready endpoints";
+  const changes = textsOf(findPolicyChanges(before, after));
+  const cause = joinCauses(changes, causesOf(after)) || "nearer clusters have too few ready endpoints";
   return { direction: "away", from: routeText(before), to: routeText(after), cause };
 }
 
@@ -123,22 +124,9 @@ export function findRecovery(before: ImportedService, after: ImportedService): S
   if (!isShared(before) || isShared(after)) return undefined;
   const [from, to] = [routeText(before), routeText(after)];
   if (from === to) return undefined;
-  const cause = causeOf(after) || whySpillEnded(momentOf(before), momentOf(after));
-  return { direction: "back", from, to, cause };
-}
-
-/** A spill ends because the nearer clusters recover, or because the farther ones fail or stop exporting. */
-function whySpillEnded(before: Moment, after: Moment): string {
-  const readyIn = ({ routes }: Moment, cluster: ClusterId) => partOf(routes, cluster)?.ready ?? 0;
-  const used = [...usedBy(...after.routes)];
-  if (used.some((cluster) => readyIn(after, cluster) > readyIn(before, cluster))) return RECOVERED;
-  // A route omits the clusters that have no endpoints.
-  const omitted = [...usedBy(...before.routes)].find(
-    (cluster) => partOf(after.routes, cluster) === undefined,
-  );
-  if (omitted === undefined) return whyLost(before, after) ?? RECOVERED;
-  const exporter = after.imported.clusters.find(({ cluster }) => cluster === omitted);
-  return exporter ? whyUnused(after.imported, exporter) : `${omitted} no longer exports it`;
+  const changes = textsOf(findPolicyChanges(before, after));
+  const losses = listLosses(momentOf(before), momentOf(after));
+  return { direction: "back", from, to, cause: joinCauses(changes, losses, causesOf(after)) || RECOVERED };
 }
 
 export function isShared(imported: ImportedService): boolean {
@@ -185,9 +173,10 @@ function explainOtherTier(
       : is > was
         ? "away"
         : "back";
-  const ended = listEndedExports(before.imported, after.imported, is);
-  const causes = [...ended, causeText(after.imported, route)].filter((text) => text !== "");
-  if (causes.length > 0) return { direction, cause: causes.join("; ") };
+  // The causes of a route cover only the tiers up to the active one, so they omit a farther cluster that has failed.
+  const losses = direction === "back" ? listLosses(before, after) : listEndedExports(before, after.imported);
+  const known = joinCauses(losses, listCauses(after.imported, route));
+  if (known !== "") return { direction, cause: known };
   if (isReordered) return { direction, cause: "the order of clusters changed" };
   const returned = findPolicyChanges(before.imported, after.imported).find(
     ({ effect }) => effect === "returns",
@@ -239,16 +228,28 @@ function whyReturned(before: Moment, after: Moment, clusters: readonly ClusterId
     return `${recovered.join(", ")} ${recovered.length === 1 ? "has" : "have"} recovered`;
   const share = percentText(partOf(after.routes, first)?.meantRatio ?? 0);
   return (
-    whyLost(before, after) ??
+    joinCauses(listLosses(before, after)) ||
     `the ready pods have changed, so ${first} should now receive ${share} of the traffic`
   );
 }
 
-/** Explains why a cluster has lost its traffic. Undefined if no cluster has, or if that cluster still works. */
-function whyLost(before: Moment, after: Moment): string | undefined {
-  const [lost] = usedBy(...before.routes).difference(usedBy(...after.routes));
-  const part = lost && partOf(after.routes, lost);
-  return part && !WORKING.has(part.because) ? reasonText(after.imported, part) : undefined;
+/** Returns a message for each cluster that has lost its traffic by a change of its own, such as a failure. */
+function listLosses(before: Moment, after: Moment): readonly string[] {
+  const lost = usedBy(...before.routes).difference(usedBy(...after.routes));
+  const failures = after.imported.clusters.flatMap((exporter) => {
+    if (!lost.has(exporter.cluster)) return [];
+    const [was, is] = [partOf(before.routes, exporter.cluster)!, partOf(after.routes, exporter.cluster)];
+    // A route omits the clusters that have no endpoints.
+    if (is === undefined) return whyUnused(after.imported, exporter);
+    return hasWorsened(was, is) ? reasonText(after.imported, is) : [];
+  });
+  return [...listEndedExports(before, after.imported), ...failures];
+}
+
+/** An unchanged cluster can get the reason `belowMinReady` when another one recovers, so that reason needs fewer ready endpoints. */
+function hasWorsened(was: TierCluster, is: TierCluster): boolean {
+  if (is.because === "belowMinReady") return is.ready < was.ready;
+  return is.because !== was.because && !WORKING.has(is.because);
 }
 
 const WORKING: ReadonlySet<Reason | undefined> = new Set(["preferred", "othersPreferred", "shareTooSmall"]);
@@ -283,14 +284,10 @@ function usedBy(...routes: readonly TrafficRoute[]): ReadonlySet<ClusterId> {
   return new Set(clusters.flatMap(({ cluster, reachedRatio }) => (reachedRatio > 0 ? cluster : [])));
 }
 
-/** Returns a message for each cluster that no longer exports the service and was nearer than the tier with the index `rank`. */
-function listEndedExports(before: ImportedService, after: ImportedService, rank: number): readonly string[] {
+/** Returns a message for each cluster that had traffic, and no longer exports the service. */
+function listEndedExports(before: Moment, after: ImportedService): readonly string[] {
   const exporters = new Set(after.clusters.map(({ cluster }) => cluster));
-  return before.clusters.flatMap(({ cluster, policyTier }) =>
-    !exporters.has(cluster) && policyTier !== undefined && policyTier.index < rank
-      ? `${cluster} no longer exports it`
-      : [],
-  );
+  return Array.from(usedBy(...before.routes).difference(exporters), (id) => `${id} no longer exports it`);
 }
 
 /** Lists the ports that both versions have. Returns `[undefined]` for a headless service, whose routes have no ports. */
@@ -330,7 +327,15 @@ function routeText(imported: ImportedService): string {
   return textOf(routesOf(imported).find(isUsed));
 }
 
-function causeOf(imported: ImportedService): string {
+function causesOf(imported: ImportedService): readonly string[] {
   const route = routesOf(imported).find(isUsed);
-  return route === undefined ? "" : causeText(imported, route);
+  return route === undefined ? [] : listCauses(imported, route);
+}
+
+function textsOf(changes: readonly PolicyChange[]): readonly string[] {
+  return changes.map(({ text }) => text);
+}
+
+function joinCauses(...causes: readonly (string | readonly string[])[]): string {
+  return [...new Set(causes.flat())].join("; ");
 }

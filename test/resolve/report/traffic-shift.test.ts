@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { TierRule } from "../../../src/model/failover.ts";
+import type { FailoverRules, TierRule } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
-import { findRecovery, findShift } from "../../../src/resolve/report/traffic-shift.ts";
+import { describeSharing, findRecovery, findShift } from "../../../src/resolve/report/traffic-shift.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
 import {
   EAST,
@@ -355,18 +355,78 @@ test("findRecovery names the failure if a spill ends because the farther cluster
   assert.equal(findRecovery(cart(1, 2), cart(1, 0))?.cause, "west has 0 of 2 endpoints ready");
 });
 
-test("findRecovery blames the farther cluster only if that has changed", () => {
-  const pods = (net: number, count: number, readyCount = count) =>
-    Array.from({ length: count }, (_, at) =>
-      makeEndpoint(`10.${net}.0.${at + 1}`, { ready: at < readyCount }),
+/** The numbers of ready pods and of all pods. Undefined if the cluster does not export the service. */
+type Pods = readonly [ready: number, total: number] | undefined;
+
+/** A service as east resolves it. East and west share a region. Without `rules`, it has no policy. */
+function withPods(
+  pods: { readonly east?: Pods; readonly west?: Pods; readonly north?: Pods },
+  rules?: Partial<FailoverRules>,
+): ImportedService {
+  const counts = [pods.east, pods.west, pods.north];
+  const states = [EAST, WEST, NORTH].flatMap((cluster, net) => {
+    if (counts[net] === undefined) return [];
+    const [ready, length] = counts[net];
+    const endpoints = Array.from({ length }, (_, at) =>
+      makeEndpoint(`10.${net}.0.${at + 1}`, { ready: at < ready }),
     );
-  const service = (eastReady: number, westPods?: number) => {
-    const west = westPods === undefined ? [] : [makeState(WEST, {}, pods(2, westPods))];
-    const states = [makeState(EAST, {}, pods(1, 4, eastReady)), ...west];
-    return resolve(states, { failover: wishes({ rules: { minReady: 3 } }) });
-  };
-  const causeOf = (after: ImportedService) => findRecovery(service(2, 2), after)?.cause;
-  assert.equal(causeOf(service(4, 2)), "enough of its endpoints are ready again");
-  assert.equal(causeOf(service(2)), "west no longer exports it");
-  assert.equal(causeOf(service(2, 0)), "west has no endpoints");
+    return makeState(cluster, {}, endpoints);
+  });
+  const facts = [EAST, WEST].map((cluster) => makeFacts(cluster, { region: "eu" }));
+  return resolve(states, { facts, failover: wishes(rules && { rules }) });
+}
+
+test("findRecovery blames the farther cluster only if that has changed", () => {
+  const service = (east: Pods, west?: Pods) => withPods({ east, west }, { minReady: 3 });
+  const causeOf = (after: ImportedService) => findRecovery(service([2, 4], [2, 2]), after)?.cause;
+  assert.equal(causeOf(service([4, 4], [2, 2])), "enough of its endpoints are ready again");
+  assert.equal(causeOf(service([2, 4])), "west no longer exports it");
+  assert.equal(causeOf(service([2, 4], [0, 0])), "west has no endpoints");
+});
+
+test("findRecovery names every farther cluster that has failed", () => {
+  const rules = { tiers: [{ kind: "ownCluster" }, { kind: "clusters", clusters: [WEST, NORTH] }] } as const;
+  const before = withPods({ east: [2, 6], west: [2, 2], north: [2, 2] }, rules);
+  const after = withPods({ east: [2, 6], west: [0, 2] }, rules);
+  assert.equal(
+    findRecovery(before, after)?.cause,
+    "north no longer exports it; west has 0 of 2 endpoints ready",
+  );
+});
+
+test("findRecovery names the failure of the farther cluster even if the own cluster is down", () => {
+  const service = (north: Pods) => withPods({ east: [0, 2], west: [1, 2], north }, {});
+  assert.equal(
+    findRecovery(service([2, 2]), service([0, 2]))?.cause,
+    "north has 0 of 2 endpoints ready; east (own cluster) has 0 of 2 endpoints ready",
+  );
+});
+
+test("a new or deleted policy is the cause of a spill and its end, and no cluster is reported as lost", () => {
+  const [without, spilling] = [undefined, {}].map((rules) => withPods({ east: [2, 4], west: [2, 2] }, rules));
+  assert.equal(findShift(without!, spilling!), undefined);
+  assert.equal(
+    describeSharing(without!, spilling!).cause,
+    "FailoverPolicy cart applies now; east (own cluster) has 2 of 4 endpoints ready",
+  );
+  assert.equal(findShift(spilling!, without!), undefined);
+  assert.equal(findRecovery(spilling!, without!)?.cause, "FailoverPolicy cart no longer applies");
+});
+
+test("findShift names a deleted export that had the last endpoints", () => {
+  for (const rules of [undefined, {}]) {
+    const shift = findShift(
+      withPods({ east: [2, 2], west: [0, 0] }, rules),
+      withPods({ west: [0, 0] }, rules),
+    );
+    assert.equal(shift?.direction, "nothing");
+    assert.equal(shift.cause, "east no longer exports it; west has no endpoints");
+  }
+});
+
+test("findShift names the farther cluster whose loss returns traffic to a cluster below minReady", () => {
+  const service = (west: Pods) => withPods({ east: [1, 1], west }, { minReady: 2 });
+  const causeOf = (west: Pods) => findShift(service([2, 2]), service(west))?.cause;
+  assert.equal(causeOf(undefined), "west no longer exports it");
+  assert.equal(causeOf([0, 0]), "west has no endpoints");
 });
