@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { DEFAULT_WEIGHT, type Failover, hasPolicy } from "../../model/failover.ts";
+import { DEFAULT_WEIGHT, type Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { primaryOf } from "../../model/term.ts";
 import { eligibilityText, policyText } from "../traffic/failover-text.ts";
@@ -17,9 +17,8 @@ export function findPolicyChanges(before: ImportedService, after: ImportedServic
   return ofRules === undefined ? ofClusters : [{ text: ofRules, effect: "order" }, ...ofClusters];
 }
 
-/** Whether a cluster moved to another tier, for example because its labels changed, or because a policy began or ended. */
+/** Whether a cluster moved to another tier of the failover policy, for example because its labels or round-trip time changed. */
 export function hasTierChanged(before: ImportedService, after: ImportedService): boolean {
-  if (hasPolicy(before.failover) !== hasPolicy(after.failover)) return true;
   return pairClusters(before, after).some(
     ({ was, now }) => was.policyTier && now.policyTier && was.policyTier.index !== now.policyTier.index,
   );

@@ -1,4 +1,10 @@
-import type { ActiveTier, Reason, TierCluster, TrafficRoute } from "../../model/failover.ts";
+import {
+  type ActiveTier,
+  hasPolicy,
+  type Reason,
+  type TierCluster,
+  type TrafficRoute,
+} from "../../model/failover.ts";
 import type { ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { samplesOf } from "../table/compact-endpoints.ts";
@@ -39,7 +45,7 @@ export function findShift(before: ImportedService, after: ImportedService): Shif
     return { direction: "nothing", from: routeText(before), to: NOTHING, cause };
   }
   if (!wasServed) {
-    const cause = joinCauses(causesOf(after)) || "endpoints are ready";
+    const cause = joinCauses(listRouteCauses(after)) || "endpoints are ready";
     return { direction: "back", from: NOTHING, to: routeText(after), cause };
   }
   if (isRelearnedAfterRestart(before, after)) return undefined;
@@ -72,19 +78,28 @@ function outlineOf(imported: ImportedService): string {
   return [type, ipFamilies.join(), trafficDistribution, internalTrafficPolicy, ...outlines].join("\n");
 }
 
-/** Finds a shift that a changed policy, drain or weight caused. */
+/** Finds the first port for which a changed policy, drain or weight has changed the clusters in use. */
 function findShiftByPolicy(before: Moment, after: Moment): Shift | undefined {
   const changes = findPolicyChanges(before.imported, after.imported);
   if (changes.length === 0) return undefined;
-  const [was, is] = [usedBy(...before.routes), usedBy(...after.routes)];
-  if (isSameSet(was, is)) return undefined;
-  const route = after.routes.find(isUsed);
-  return {
-    direction: directionOf(changes) ?? compareDistance(after.imported, was, is),
-    from: textOf(before.routes.find(isUsed)),
-    to: textOf(route),
-    cause: joinCauses(textsOf(changes), route ? listCauses(after.imported, route) : []),
-  };
+  for (const port of commonPorts(before.imported, after.imported)) {
+    const [oldRoutes, routes] = [usedRoutes(before, port), usedRoutes(after, port)];
+    const [was, is] = [usedBy(...oldRoutes), usedBy(...routes)];
+    if (isSameSet(was, is)) continue;
+    const [route] = routes;
+    const causes = route ? listCauses(after.imported, route) : [];
+    return {
+      direction: route ? (directionOf(changes) ?? compareDistance(after.imported, was, is)) : "nothing",
+      from: textOf(oldRoutes[0]),
+      to: textOf(route),
+      cause: joinCauses(...changes.map(({ text }) => text), causes),
+    };
+  }
+  return undefined;
+}
+
+function usedRoutes({ routes }: Moment, port: string | undefined): readonly TrafficRoute[] {
+  return routes.filter((route) => hasPort(route, port) && isUsed(route));
 }
 
 function directionOf(changes: readonly PolicyChange[]): Shift["direction"] | undefined {
@@ -114,8 +129,8 @@ function averageTier({ clusters, failover }: ImportedService, used: ReadonlySet<
  * callers report only long ones.
  */
 export function describeSharing(before: ImportedService, after: ImportedService): Shift {
-  const changes = textsOf(findPolicyChanges(before, after));
-  const cause = joinCauses(changes, causesOf(after)) || "nearer clusters have too few ready endpoints";
+  const changes = listOrderChanges(before, after);
+  const cause = joinCauses(changes, listRouteCauses(after)) || "nearer clusters have too few ready endpoints";
   return { direction: "away", from: routeText(before), to: routeText(after), cause };
 }
 
@@ -124,9 +139,14 @@ export function findRecovery(before: ImportedService, after: ImportedService): S
   if (!isShared(before) || isShared(after)) return undefined;
   const [from, to] = [routeText(before), routeText(after)];
   if (from === to) return undefined;
-  const changes = textsOf(findPolicyChanges(before, after));
+  const changes = listOrderChanges(before, after);
   const losses = listLosses(momentOf(before), momentOf(after));
-  return { direction: "back", from, to, cause: joinCauses(changes, losses, causesOf(after)) || RECOVERED };
+  return {
+    direction: "back",
+    from,
+    to,
+    cause: joinCauses(changes, losses, listRouteCauses(after)) || RECOVERED,
+  };
 }
 
 export function isShared(imported: ImportedService): boolean {
@@ -140,7 +160,10 @@ export function isSharedAt({ active, tiers }: TrafficRoute): boolean {
 
 /** Finds the first port whose traffic moved. */
 function findShiftByPort(before: Moment, after: Moment): Shift | undefined {
-  const isReordered = hasTierChanged(before.imported, after.imported);
+  // A policy that begins or ends replaces all tiers.
+  const isReordered =
+    hasTierChanged(before.imported, after.imported) ||
+    hasPolicy(before.imported.failover) !== hasPolicy(after.imported.failover);
   for (const port of commonPorts(before.imported, after.imported)) {
     const [old, route] = [nearestRoute(before.routes, port), nearestRoute(after.routes, port)];
     const [from, to] = [textOf(old), textOf(route)];
@@ -173,7 +196,7 @@ function explainOtherTier(
       : is > was
         ? "away"
         : "back";
-  // The causes of a route cover only the tiers up to the active one, so they omit a farther cluster that has failed.
+  // `listCauses` covers the exporters up to the active tier. After a move back, the lost clusters are farther than that.
   const losses = direction === "back" ? listLosses(before, after) : listEndedExports(before, after.imported);
   const known = joinCauses(losses, listCauses(after.imported, route));
   if (known !== "") return { direction, cause: known };
@@ -233,9 +256,15 @@ function whyReturned(before: Moment, after: Moment, clusters: readonly ClusterId
   );
 }
 
-/** Returns a message for each cluster that has lost its traffic by a change of its own, such as a failure. */
+/**
+ * Returns a message for each cluster that has lost its traffic by a change of its own, such as a failure.
+ * Returns none if a cluster in use has gained ready endpoints, because that recovery explains the move.
+ */
 function listLosses(before: Moment, after: Moment): readonly string[] {
-  const lost = usedBy(...before.routes).difference(usedBy(...after.routes));
+  const readyIn = ({ routes }: Moment, cluster: ClusterId) => partOf(routes, cluster)?.ready ?? 0;
+  const used = usedBy(...after.routes);
+  if (used.values().some((cluster) => readyIn(after, cluster) > readyIn(before, cluster))) return [];
+  const lost = usedBy(...before.routes).difference(used);
   const failures = after.imported.clusters.flatMap((exporter) => {
     if (!lost.has(exporter.cluster)) return [];
     const [was, is] = [partOf(before.routes, exporter.cluster)!, partOf(after.routes, exporter.cluster)];
@@ -246,7 +275,7 @@ function listLosses(before: Moment, after: Moment): readonly string[] {
   return [...listEndedExports(before, after.imported), ...failures];
 }
 
-/** An unchanged cluster can get the reason `belowMinReady` when another one recovers, so that reason needs fewer ready endpoints. */
+/** `belowMinReady` counts only if the cluster has lost ready endpoints: it can also appear when another cluster recovers. */
 function hasWorsened(was: TierCluster, is: TierCluster): boolean {
   if (is.because === "belowMinReady") return is.ready < was.ready;
   return is.because !== was.because && !WORKING.has(is.because);
@@ -327,13 +356,14 @@ function routeText(imported: ImportedService): string {
   return textOf(routesOf(imported).find(isUsed));
 }
 
-function causesOf(imported: ImportedService): readonly string[] {
+function listRouteCauses(imported: ImportedService): readonly string[] {
   const route = routesOf(imported).find(isUsed);
   return route === undefined ? [] : listCauses(imported, route);
 }
 
-function textsOf(changes: readonly PolicyChange[]): readonly string[] {
-  return changes.map(({ text }) => text);
+/** Describes a change of the policy or the primary. A drain or weight that moves traffic is reported by `findShift`. */
+function listOrderChanges(before: ImportedService, after: ImportedService): readonly string[] {
+  return findPolicyChanges(before, after).flatMap(({ effect, text }) => (effect === "order" ? text : []));
 }
 
 function joinCauses(...causes: readonly (string | readonly string[])[]): string {

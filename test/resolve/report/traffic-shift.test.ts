@@ -7,6 +7,7 @@ import { describeSharing, findRecovery, findShift } from "../../../src/resolve/r
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
 import {
   EAST,
+  HTTP,
   MINUTE_MS,
   makeEndpoint,
   makeFacts,
@@ -362,6 +363,7 @@ type Pods = readonly [ready: number, total: number] | undefined;
 function withPods(
   pods: { readonly east?: Pods; readonly west?: Pods; readonly north?: Pods },
   rules?: Partial<FailoverRules>,
+  otherFacts: readonly ClusterFacts[] = [],
 ): ImportedService {
   const counts = [pods.east, pods.west, pods.north];
   const states = [EAST, WEST, NORTH].flatMap((cluster, net) => {
@@ -373,7 +375,7 @@ function withPods(
     return makeState(cluster, {}, endpoints);
   });
   const facts = [EAST, WEST].map((cluster) => makeFacts(cluster, { region: "eu" }));
-  return resolve(states, { facts, failover: wishes(rules && { rules }) });
+  return resolve(states, { facts: [...facts, ...otherFacts], failover: wishes(rules && { rules }) });
 }
 
 test("findRecovery blames the farther cluster only if that has changed", () => {
@@ -429,4 +431,41 @@ test("findShift names the farther cluster whose loss returns traffic to a cluste
   const causeOf = (west: Pods) => findShift(service([2, 2]), service(west))?.cause;
   assert.equal(causeOf(undefined), "west no longer exports it");
   assert.equal(causeOf([0, 0]), "west has no endpoints");
+});
+
+test("a recovery stays the cause if a farther cluster loses pods at the same time", () => {
+  const service = (east: Pods, west: Pods) => withPods({ east, west }, { minReady: 3 });
+  const recovery = findRecovery(service([2, 4], [2, 2]), service([4, 4], [1, 2]));
+  assert.equal(recovery?.cause, "enough of its endpoints are ready again");
+  assert.equal(findShift(service([0, 4], [2, 2]), service([4, 4], [0, 0]))?.cause, "east has recovered");
+});
+
+test("describeSharing does not blame the drain of a cluster without traffic", () => {
+  const before = withPods({ east: [4, 4], west: [4, 4], north: [4, 4] }, {});
+  const drain = makeFacts(NORTH, { restriction: { kind: "draining", by: "itself", reason: "" } });
+  const after = withPods({ east: [2, 4], west: [4, 4], north: [4, 4] }, {}, [drain]);
+  assert.equal(describeSharing(before, after).cause, "east (own cluster) has 2 of 4 endpoints ready");
+});
+
+test("findShift reports a policy that moves the traffic of only one port", () => {
+  const grpc = { name: "grpc", protocol: "TCP", port: 9000 } as const;
+  const states = [
+    makeState(EAST, {}, [makeEndpoint("10.1.0.1")]),
+    makeState(WEST, { ports: [HTTP, grpc] }, [makeEndpoint("10.2.0.1", { ports: [HTTP, grpc] })]),
+  ];
+  const service = (rules?: Partial<FailoverRules>) =>
+    resolve(states, { failover: wishes(rules && { rules }) });
+  assert.deepEqual(findShift(service(), service({})), {
+    direction: "back",
+    from: "east, west",
+    to: "own cluster",
+    cause: "FailoverPolicy cart applies now",
+  });
+  assert.equal(findShift(service({}), service())?.cause, "FailoverPolicy cart no longer applies");
+  assert.deepEqual(findShift(service({}), service({ tiers: ONLY_EAST, after: "nothing" })), {
+    direction: "nothing",
+    from: "west (other clusters, distance not measured)",
+    to: "nothing",
+    cause: "FailoverPolicy cart was changed",
+  });
 });
