@@ -41,11 +41,14 @@ export function findShift(before: ImportedService, after: ImportedService): Shif
   const wasServed = isServed(before);
   if (!isServed(after)) {
     if (!wasServed) return undefined;
-    const cause = joinCauses(listEndedExports(momentOf(before), after), whyNotServed(after));
+    // For a lost primary, `whyNotServed` already names the missing export.
+    const ended = after.terms?.loss ? [] : listEndedExports(momentOf(before), after);
+    const cause = joinCauses(ended, whyNotServed(after));
     return { direction: "nothing", from: routeText(before), to: NOTHING, cause };
   }
   if (!wasServed) {
-    const cause = joinCauses(listRouteCauses(after)) || "endpoints are ready";
+    const cause =
+      joinCauses(listOrderChanges(before, after), listRouteCauses(after)) || "endpoints are ready";
     return { direction: "back", from: NOTHING, to: routeText(after), cause };
   }
   if (isRelearnedAfterRestart(before, after)) return undefined;
@@ -78,14 +81,14 @@ function outlineOf(imported: ImportedService): string {
   return [type, ipFamilies.join(), trafficDistribution, internalTrafficPolicy, ...outlines].join("\n");
 }
 
-/** Finds the first port for which a changed policy, drain or weight has changed the clusters in use. */
+/** Finds a port whose clusters in use were changed by a policy, drain or weight. A port without endpoints comes first. */
 function findShiftByPolicy(before: Moment, after: Moment): Shift | undefined {
   const changes = findPolicyChanges(before.imported, after.imported);
   if (changes.length === 0) return undefined;
-  for (const port of commonPorts(before.imported, after.imported)) {
+  const shifts = commonPorts(before.imported, after.imported).flatMap((port): Shift | [] => {
     const [oldRoutes, routes] = [usedRoutes(before, port), usedRoutes(after, port)];
     const [was, is] = [usedBy(...oldRoutes), usedBy(...routes)];
-    if (isSameSet(was, is)) continue;
+    if (isSameSet(was, is)) return [];
     const [route] = routes;
     const causes = route ? listCauses(after.imported, route) : [];
     return {
@@ -94,8 +97,8 @@ function findShiftByPolicy(before: Moment, after: Moment): Shift | undefined {
       to: textOf(route),
       cause: joinCauses(...changes.map(({ text }) => text), causes),
     };
-  }
-  return undefined;
+  });
+  return shifts.find(({ direction }) => direction === "nothing") ?? shifts[0];
 }
 
 function usedRoutes({ routes }: Moment, port: string | undefined): readonly TrafficRoute[] {
@@ -361,7 +364,7 @@ function listRouteCauses(imported: ImportedService): readonly string[] {
   return route === undefined ? [] : listCauses(imported, route);
 }
 
-/** Describes a change of the policy or the primary. A drain or weight that moves traffic is reported by `findShift`. */
+/** Describes a change of the policy or the primary. Omits drains and weights of 0, which `findShift` reports. */
 function listOrderChanges(before: ImportedService, after: ImportedService): readonly string[] {
   return findPolicyChanges(before, after).flatMap(({ effect, text }) => (effect === "order" ? text : []));
 }

@@ -18,6 +18,7 @@ import {
   WEST,
   wishes,
 } from "../builders.ts";
+import { following, promotionOf } from "../term-builders.ts";
 
 /** A service with two endpoints in each cluster, of which the given numbers are ready. */
 function cart(eastReady: number, westReady: number, hasPolicy = true): ImportedService {
@@ -462,10 +463,25 @@ test("findShift reports a policy that moves the traffic of only one port", () =>
     cause: "FailoverPolicy cart applies now",
   });
   assert.equal(findShift(service({}), service())?.cause, "FailoverPolicy cart no longer applies");
-  assert.deepEqual(findShift(service({}), service({ tiers: ONLY_EAST, after: "nothing" })), {
+  assert.deepEqual(findShift(service(), service({ tiers: ONLY_EAST, after: "nothing" })), {
     direction: "nothing",
-    from: "west (other clusters, distance not measured)",
+    from: "west",
     to: "nothing",
-    cause: "FailoverPolicy cart was changed",
+    cause: "FailoverPolicy cart applies now",
   });
+});
+
+test("findShift names a deleted primary once, and the promotion that ends the outage", () => {
+  const service = (exporters: readonly ClusterId[], primary: ClusterId, term: number) => {
+    const states = exporters.map((cluster, at) =>
+      makeState(cluster, cluster === primary ? { claim: { term } } : {}, [makeEndpoint(`10.${at}.0.1`)]),
+    );
+    return resolve(states, { terms: following(promotionOf(primary, term)) });
+  };
+  const lost = service([WEST], EAST, 1);
+  assert.equal(
+    findShift(service([EAST, WEST], EAST, 1), lost)?.cause,
+    "east, the primary of term 1, has no export here, and is used again if its export returns",
+  );
+  assert.equal(findShift(lost, service([WEST], WEST, 2))?.cause, "west is the primary, with term 2");
 });
