@@ -43,6 +43,8 @@ export class DaemonClient implements AsyncDisposable {
   /** Port forwardings by `pod:port`. */
   readonly #tunnels = new Map<string, Promise<KubectlServer>>();
   #lastAnswering: Replica | undefined;
+  /** Undefined if the last call of `get` has not listed the replicas. */
+  #justListed: readonly Replica[] | undefined;
 
   constructor(kubectl: Kubectl, options: DaemonClientOptions) {
     this.kubectl = kubectl;
@@ -109,6 +111,11 @@ export class DaemonClient implements AsyncDisposable {
       : new DaemonDownError(`No pod of the daemon can start (${causes})`);
   }
 
+  /** Lists the replicas. If the last call of `get` has listed them, that list is reused, which saves two runs of kubectl. */
+  async replicas(): Promise<readonly Replica[]> {
+    return this.#justListed ?? findReplicas(this.kubectl, this.namespace);
+  }
+
   /** Lets the next request choose a replica again, for example after a rollout. */
   forgetReplica(): void {
     this.#lastAnswering = undefined;
@@ -164,8 +171,10 @@ export class DaemonClient implements AsyncDisposable {
   }
 
   async *#candidates(): AsyncIterable<Replica> {
+    this.#justListed = undefined;
     if (this.#lastAnswering !== undefined) yield this.#lastAnswering;
-    yield* await findReplicas(this.kubectl, this.namespace);
+    this.#justListed = await findReplicas(this.kubectl, this.namespace);
+    yield* this.#justListed;
   }
 
   /** Concurrent requests share a tunnel. A closed tunnel is replaced, for example after the kubelet's idle timeout. */

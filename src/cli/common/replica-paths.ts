@@ -3,7 +3,6 @@ import { messageOf } from "../../model/errors.ts";
 import { bySeverity } from "../../model/problems.ts";
 import { type Problem, problemOf } from "../../problems/problem.ts";
 import type { DaemonClient } from "./daemon-client.ts";
-import { findReplicas } from "./replicas.ts";
 
 /**
  * Each replica checks the paths from its own node. If only a follower's node has lost its route, no traffic moves, and the
@@ -15,7 +14,7 @@ export async function withReplicaPaths(
 ): Promise<StatusDocument> {
   const { name: own, siblings } = status.self.replica;
   if (siblings.length === 0 && !status.problems.some(isBrokenPath)) return status;
-  const replicas = await findReplicas(daemon.kubectl, daemon.namespace).catch(() => []);
+  const replicas = await daemon.replicas().catch(() => []);
   const running = replicas.filter(
     ({ name, notReady, isTerminating }) => name !== own && !notReady && !isTerminating,
   );

@@ -50,6 +50,18 @@ test("DaemonClient asks a new pod after a rollout, although the old leader still
   assert.deepEqual(cluster.calls().match(/pod\/.*/g), ["pod/leader :8310", "pod/follower :8310"]);
 });
 
+test("DaemonClient.replicas reuses the list of the last request, but no older one", async () => {
+  await using cluster = await fakeCluster({ leader: {}, follower: {} });
+  await using client = await openClient();
+  const names = async () => (await client.replicas()).map(({ name }) => name);
+  await client.status();
+  assert.deepEqual(await names(), ["leader", "follower"]);
+  assert.equal(cluster.calls().match(/labelSelector/g)?.length, 1);
+  cluster.answer("labelSelector", { items: [readyPod("leader"), readyPod("new")] });
+  await client.status();
+  assert.deepEqual(await names(), ["leader", "new"]);
+});
+
 test("DaemonClient names the error of each replica if none answers", async () => {
   await using _ = await fakeCluster({ leader: undefined, follower: undefined });
   await using client = await openClient();
