@@ -162,8 +162,9 @@ export class Stage {
     const timeoutMs = limitSeconds * 1_000 + OVERTIME_MS[this.#isTimed ? "timed" : "untimed"];
     try {
       await until("traffic to leave the failed endpoints", hasLeft, timeoutMs);
-    } finally {
+    } catch (error) {
       await readLosses();
+      throw error;
     }
     await Promise.all([
       until("connections to succeed", isSteady, timeoutMs),
