@@ -1,6 +1,14 @@
 import type { Dispatcher } from "undici";
 import { TURN_BUDGET_MS } from "../../runtime/event-loop.ts";
 
+/**
+ * A response pauses after `TURN_BUDGET_MS`, but normally not before it has delivered this many bytes. A daemon that is short of
+ * CPU time would otherwise read one watch event per turn, process each outdated state, and fall further and further behind.
+ */
+export const MIN_BATCH_BYTES = 32 * 1024;
+/** After this time, a response pauses even if its batch is smaller. */
+export const MAX_BATCH_MS = 50;
+
 interface PreparedRequest {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   readonly path: string;
@@ -41,8 +49,8 @@ class ResponseHandler implements Dispatcher.DispatchHandler {
   #controller: Dispatcher.DispatchController | undefined;
   #onChunk: ((chunk: Buffer) => void) | undefined;
   #isDone = false;
-  /** Time spent on chunks since the last pause. */
-  #busyMs = 0;
+  /** The chunks since the last pause: their size, and the time spent on them. */
+  #batch = { sizeBytes: 0, busyMs: 0 };
 
   constructor(signal: AbortSignal, onHead: (head: ResponseHead) => (chunk: Buffer) => void) {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -75,9 +83,11 @@ class ResponseHandler implements Dispatcher.DispatchHandler {
   onResponseData(controller: Dispatcher.DispatchController, chunk: Buffer): void {
     const startMs = performance.now();
     this.#catchErrors(() => this.#onChunk?.(chunk));
-    this.#busyMs += performance.now() - startMs;
-    if (this.#isDone || this.#busyMs < TURN_BUDGET_MS) return;
-    this.#busyMs = 0;
+    this.#batch.busyMs += performance.now() - startMs;
+    this.#batch.sizeBytes += chunk.length;
+    const limitMs = this.#batch.sizeBytes < MIN_BATCH_BYTES ? MAX_BATCH_MS : TURN_BUDGET_MS;
+    if (this.#isDone || this.#batch.busyMs < limitMs) return;
+    this.#batch = { sizeBytes: 0, busyMs: 0 };
     controller.pause();
     setImmediate(() => controller.resume());
   }

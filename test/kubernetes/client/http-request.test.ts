@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Dispatcher } from "undici";
-import { sendRequest } from "../../../src/kubernetes/client/http-request.ts";
+import { MAX_BATCH_MS, MIN_BATCH_BYTES, sendRequest } from "../../../src/kubernetes/client/http-request.ts";
 import { TURN_BUDGET_MS } from "../../../src/runtime/event-loop.ts";
 
 /** A connection whose responses the test controls. */
@@ -42,20 +42,37 @@ const never = new AbortController().signal;
 test("sendRequest yields to the event loop once its chunks have taken a turn", async (t) => {
   const connection = new FakeConnection();
   let bytes = 0;
-  t.mock.method(performance, "now", () => (bytes / 256) * TURN_BUDGET_MS);
+  t.mock.method(performance, "now", () => (bytes / (4 * MIN_BATCH_BYTES)) * TURN_BUDGET_MS);
   const exchanged = sendRequest(connection, { ...request, signal: never }, () => (chunk) => {
     bytes += chunk.length;
   });
   connection.begin();
-  for (let n = 0; n < 3; n += 1) connection.data(64);
+  for (let n = 0; n < 3; n += 1) connection.data(MIN_BATCH_BYTES);
   assert.deepEqual(connection.calls, []);
-  connection.data(64);
+  connection.data(MIN_BATCH_BYTES);
   assert.deepEqual(connection.calls, ["pause"]);
   await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(connection.calls, ["pause", "resume"]);
   connection.end();
   await exchanged;
-  assert.equal(bytes, 256);
+  assert.equal(bytes, 4 * MIN_BATCH_BYTES);
+});
+
+test("sendRequest delivers a batch of watch events in one turn, even if each takes the time of a turn", (t) => {
+  const countUntilPause = (eventBytes: number, eventMs: number) => {
+    const connection = new FakeConnection();
+    let count = 0;
+    t.mock.method(performance, "now", () => count * eventMs);
+    void sendRequest(connection, { ...request, signal: never }, () => () => {
+      count += 1;
+    });
+    connection.begin();
+    while (!connection.calls.includes("pause")) connection.data(eventBytes);
+    connection.end();
+    return count;
+  };
+  assert.equal(countUntilPause(MIN_BATCH_BYTES / 16, TURN_BUDGET_MS), 16);
+  assert.equal(countUntilPause(100, MAX_BATCH_MS / 2), 2, "slow handlers must not block the event loop");
 });
 
 test("sendRequest throws errors of callbacks, and aborts the request", async () => {
