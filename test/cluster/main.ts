@@ -1,6 +1,7 @@
 /** Entry point of `npm run test:cluster`, `npm run cluster` and `npm run test:conformance`. See `HELP` in options.ts. */
 import { once } from "node:events";
 import { basename, join, resolve } from "node:path";
+import { LESS_CPU } from "../support/less-cpu.ts";
 import { SelectionError } from "../support/selection.ts";
 import { runConformance } from "./conformance.ts";
 import { HarnessError } from "./errors.ts";
@@ -47,6 +48,8 @@ async function main(use: Use, argv: readonly string[], signal: AbortSignal): Pro
   if (!options.isInstallOnly) requireMachine();
   const programs = await findPrograms(options.programs, log, signal);
   if (options.isInstallOnly) return 0;
+  // The clusters' programs inherit this.
+  process.env.GOGC ??= LESS_CPU.GOGC;
   await removeLeftovers();
   cleanUpAfterKill();
   let worst = 0;

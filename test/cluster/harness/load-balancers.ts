@@ -7,6 +7,7 @@ import type { ApiFacts } from "./facts.ts";
 import type { ClusterPlan, NodePlan } from "./topology.ts";
 
 const INTERVAL_MS = 500;
+const SERVICE_NAME = "kubernetes.io/service-name";
 
 interface LoadBalancer {
   readonly ip: string;
@@ -41,8 +42,7 @@ export class LoadBalancers implements AsyncDisposable {
     let lastError = "";
     while (!this.#isStopped) {
       try {
-        for (const service of await this.#api.list<Service>("/api/v1/services"))
-          if (service.spec.type === "LoadBalancer") await this.#reconcile(service);
+        await this.#reconcileAll();
       } catch (error) {
         if (String(error) !== lastError) log(`Load balancers of ${this.#plan.id}: ${String(error)}`);
         lastError = String(error);
@@ -51,13 +51,27 @@ export class LoadBalancers implements AsyncDisposable {
     }
   }
 
-  async #reconcile(service: Service): Promise<void> {
+  /** Sends at most two selective requests, because the clusters share their CPU time with the daemons that tests measure. */
+  async #reconcileAll(): Promise<void> {
+    const services = await this.#api.list<Service>(
+      "/api/v1/services",
+      "fieldSelector=spec.type=LoadBalancer",
+    );
+    if (services.length === 0) return;
+    const names = services.map(({ metadata }) => metadata.name);
+    const slices = await this.#api.list<EndpointSlice>(
+      "/apis/discovery.k8s.io/v1/endpointslices",
+      `labelSelector=${encodeURIComponent(`${SERVICE_NAME} in (${names.join()})`)}`,
+    );
+    for (const service of services) await this.#reconcile(service, slices);
+  }
+
+  async #reconcile(service: Service, allSlices: readonly EndpointSlice[]): Promise<void> {
     const { namespace, name, uid = "" } = service.metadata;
     const balancer = this.#byService.get(uid) ?? (await this.#assignAddress(service));
     this.#byService.set(uid, balancer);
-    const slices = await this.#api.list<EndpointSlice>(
-      `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`,
-      `labelSelector=kubernetes.io/service-name=${name}`,
+    const slices = allSlices.filter(
+      ({ metadata }) => metadata.namespace === namespace && metadata.labels?.[SERVICE_NAME] === name,
     );
     const ready = endpointsOf(slices).filter(({ conditions }) => conditions?.ready);
     const node = [balancer.node ?? [], this.#plan.nodes]

@@ -21,7 +21,9 @@ const { values, positionals } = parseArgs({
 const EVERY_MS = Number(values["every-ms"] ?? 50);
 /** A request without an answer in this time counts as lost. */
 const TIMEOUT_MS = Number(values["timeout-ms"] ?? 1_000);
+const PRINT_DELAY_MS = 50;
 
+const unprinted: string[] = [];
 const resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 1 });
 
 /** Details that are recorded while a request is sent. */
@@ -81,6 +83,12 @@ function senderOf(kind: string, host: string): Send {
   return (attempt) => (kind === "name" ? requestByName : requestTcp)(host, attempt);
 }
 
+/** Prints lines in batches. From a pod, each write passes through six processes, which costs more than the request itself. */
+function print(line: string): void {
+  if (unprinted.push(line) > 1) return;
+  setTimeout(() => process.stdout.write(unprinted.splice(0).join("")), PRINT_DELAY_MS);
+}
+
 async function keepSending(target: number, kind: string, send: Send): Promise<void> {
   for (;;) {
     const atMs = Date.now();
@@ -89,10 +97,8 @@ async function keepSending(target: number, kind: string, send: Send): Promise<vo
       (reply) => /pod ip (\S+)/.exec(reply)?.[1] ?? "-",
       () => "-",
     );
-    const printed = pending.then((pod) =>
-      process.stdout.write(`${atMs} ${target} ${pod} ${attempt.sourcePort ?? 0}\n`),
-    );
-    if (kind === "flow") await printed; // The socket can wait for only one answer at a time.
+    const recorded = pending.then((pod) => print(`${atMs} ${target} ${pod} ${attempt.sourcePort ?? 0}\n`));
+    if (kind === "flow") await recorded; // The socket can wait for only one answer at a time.
     await sleep(EVERY_MS);
   }
 }

@@ -41,7 +41,10 @@ export interface TrafficStats {
  */
 export class Traffic implements Disposable {
   readonly #child: ChildProcess;
+  /** In the order in which they have finished. */
   readonly #requests: Request[] = [];
+  /** For each request, the latest start of it and all earlier ones. With these, `since` does not scan the requests of a whole run. */
+  readonly #latestStartsMs: number[] = [];
   readonly targets: readonly string[];
 
   /**
@@ -71,6 +74,7 @@ export class Traffic implements Disposable {
     createInterface({ input: this.#child.stdout! }).on("line", (line) => {
       const [at, target, pod, port] = line.split(" ");
       const answered = pod === "-" ? undefined : pod;
+      this.#latestStartsMs.push(Math.max(Number(at), this.#latestStartsMs.at(-1) ?? 0));
       this.#requests.push({
         atMs: Number(at),
         target: this.targets[Number(target)]!,
@@ -82,19 +86,20 @@ export class Traffic implements Disposable {
 
   /** The finished requests to all targets that started at or after `sinceMs`. */
   since(sinceMs: number): readonly Request[] {
-    return this.#requests.filter(({ atMs }) => atMs >= sinceMs);
+    const first = this.#latestStartsMs.findLastIndex((startMs) => startMs < sinceMs) + 1;
+    return this.#requests.slice(first).filter(({ atMs }) => atMs >= sinceMs);
   }
 
   /** Pods that answered requests to this target since `sinceMs`; undefined for each lost request. */
   podsSince(sinceMs: number, target: string): readonly (string | undefined)[] {
-    return this.#requests
-      .filter((request) => request.atMs >= sinceMs && request.target === target)
+    return this.since(sinceMs)
+      .filter((request) => request.target === target)
       .map(({ pod }) => pod);
   }
 
   /** @param best cluster whose pods should answer. Default: any. */
   stats(target: string, sinceMs: number, best?: TestCluster): TrafficStats {
-    const requests = this.#requests.filter((each) => each.target === target && each.atMs >= sinceMs);
+    const requests = this.since(sinceMs).filter((each) => each.target === target);
     const lost = requests.filter(({ pod }) => pod === undefined);
     const worse = requests.filter(({ pod }) => pod !== undefined && best !== undefined && !isOf(best, pod));
     const last = (some: readonly Request[]) => Math.max(0, ...some.map(({ atMs }) => atMs - sinceMs));

@@ -162,9 +162,7 @@ export const THIRD_CLUSTER_CASES: readonly Case[] = [
     needsThird: true,
     async run(stage) {
       const server = stage.set.third!;
-      // Stop the client that this case does not judge. With three clusters and two clients, `status` gets too little CPU time.
-      stage.undo.use(stage.shop.pauseClient());
-      const shop = await stage.openShop("balanced", { server, serviceSpec: { type: "LoadBalancer" } });
+      const shop = await stage.openOnlyShop("balanced", { server, serviceSpec: { type: "LoadBalancer" } });
       const rule = `PREROUTING -t raw -d ${loadBalancerRange(server)} -p tcp ! --dport 7300 -j DROP`;
       const apply = () => addRule(server.facts.nodes, rule, stage.undo);
       await stage.expectFailover({
@@ -180,7 +178,7 @@ export const THIRD_CLUSTER_CASES: readonly Case[] = [
     needsThird: true,
     async run(stage) {
       const server = stage.set.third!;
-      const shop = await stage.openShop("node-ports", { server, serviceSpec: { type: "NodePort" } });
+      const shop = await stage.openOnlyShop("node-ports", { server, serviceSpec: { type: "NodePort" } });
       const node = server.facts.nodes[1]!;
       const rule = `PREROUTING -t raw -d ${nodeAddress(node)} -p tcp --syn --dport 30000:32767 -j DROP`;
       const apply = () => addRule([node], rule, stage.undo);

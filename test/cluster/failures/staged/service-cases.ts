@@ -95,7 +95,7 @@ export const NETWORK_POLICIES: Group = {
 export const ROLLOUT: Case = {
   name: "a rollout and scaling of a service",
   async run(stage) {
-    const shop = await stage.openShop("rolling", { podSpec: SLOWLY_ENDING });
+    const shop = await stage.openOnlyShop("rolling", { podSpec: SLOWLY_ENDING });
     const apply = async () => {
       const removals: Promise<void>[] = [];
       for (const pod of shop.pods) {

@@ -123,6 +123,12 @@ export class Stage {
     return shop;
   }
 
+  /** Like `openShop`, and pauses the client of the shop that stays. Two shops with all services need more than two slow cores. */
+  openOnlyShop(name: string, options: Partial<ShopOptions>): Promise<Shop> {
+    this.undo.use(this.shop.pauseClient());
+    return this.openShop(name, options);
+  }
+
   /** Creates a namespace in the clusters of the server and the client. */
   async createNamespace(name: string): Promise<void> {
     const clusters = [this.server, this.client];
