@@ -53,6 +53,7 @@ export class LoadBalancers implements AsyncDisposable {
 
   /** Sends at most two selective requests, because the clusters share their CPU time with the daemons that tests measure. */
   async #reconcileAll(): Promise<void> {
+    // The field selector needs Kubernetes 1.31 or newer.
     const services = await this.#api.list<Service>(
       "/api/v1/services",
       "fieldSelector=spec.type=LoadBalancer",

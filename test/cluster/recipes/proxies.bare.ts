@@ -14,7 +14,7 @@ import { REQUEST } from "../support/hello.ts";
 import { unplug } from "../support/packets.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
-import { isOf, Traffic } from "../support/traffic.ts";
+import { isOf, PRINT_DELAY_MS, Traffic } from "../support/traffic.ts";
 import { answeredBy, deployWeb, lossText, scaleWeb, WEB_REPLICAS } from "../support/web.ts";
 import { step } from "../with/pages.ts";
 import { installAndJoin } from "./clusterset.ts";
@@ -88,7 +88,7 @@ function untilPodsInUse(count: number, windowMs = 5_000): Promise<void> {
 /** Asserts that the proxies answer each request that begins in the next seconds. */
 async function expectNoLoss(t: TestContext): Promise<void> {
   const sinceMs = Date.now();
-  await sleep(OBSERVED_MS + PACE.timeoutMs);
+  await sleep(OBSERVED_MS + PACE.timeoutMs + PRINT_DELAY_MS);
   for (const target of traffic.targets) {
     const { sent, lost } = traffic.stats(target, sinceMs);
     t.diagnostic(lossText(traffic, target, sinceMs));

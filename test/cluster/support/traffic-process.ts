@@ -12,6 +12,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { PRINT_DELAY_MS } from "./traffic.ts";
 
 const PORT = 42;
 const { values, positionals } = parseArgs({
@@ -21,7 +22,6 @@ const { values, positionals } = parseArgs({
 const EVERY_MS = Number(values["every-ms"] ?? 50);
 /** A request without an answer in this time counts as lost. */
 const TIMEOUT_MS = Number(values["timeout-ms"] ?? 1_000);
-const PRINT_DELAY_MS = 50;
 
 const unprinted: string[] = [];
 const resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 1 });

@@ -8,6 +8,8 @@ const PROGRAM = fileURLToPath(new URL("traffic-process.ts", import.meta.url));
 
 /** Time for which connection tracking remembers an unanswered connection. */
 export const SYN_SENT_MS = 120_000;
+/** The client holds a result back for up to this time, to print several at once. */
+export const PRINT_DELAY_MS = 50;
 
 export interface Request {
   readonly atMs: number;
@@ -43,7 +45,7 @@ export class Traffic implements Disposable {
   readonly #child: ChildProcess;
   /** In the order in which they have finished. */
   readonly #requests: Request[] = [];
-  /** For each request, the latest start of it and all earlier ones. With these, `since` does not scan the requests of a whole run. */
+  /** Running maximum of `atMs` over `#requests`. It lets `since` skip old requests. */
   readonly #latestStartsMs: number[] = [];
   readonly targets: readonly string[];
 

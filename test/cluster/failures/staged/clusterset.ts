@@ -90,7 +90,7 @@ export class Clusterset implements AsyncDisposable {
 
   /** Runs a command of `causeway`, which may fail. */
   async command(cluster: TestCluster, args: string): Promise<{ output: string; exitStatus: number }> {
-    // Linux divides CPU time among sessions (autogroup). In the session of the test, the command would get only a part of one share.
+    // Linux divides CPU time equally among sessions (autogroup). `setsid` gives the command its own share.
     const text = await this.#shell.run(`setsid --wait causeway ${args} && echo 0 || echo $?`, cluster);
     const end = text.trimEnd().lastIndexOf("\n") + 1;
     return { output: text.slice(0, end), exitStatus: Number(text.slice(end)) };

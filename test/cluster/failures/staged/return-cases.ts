@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { resourcePath, type TestCluster } from "../../support/test-cluster.ts";
-import { isOf, Traffic } from "../../support/traffic.ts";
+import { isOf, PRINT_DELAY_MS, Traffic } from "../../support/traffic.ts";
 import { rollOut } from "../../truth/faults.ts";
 import { SYSTEM } from "./daemon-pods.ts";
 import { deletePods, LIMITED_POD, type Pod, startPods, until, untilRulesExist } from "./pods.ts";
@@ -80,7 +80,7 @@ async function compareReturn(stage: Stage, { namespace, unready, everyMs }: Scen
   const returned = await start(server, 1, LIMITED_POD);
   undo.defer(() => deletePods(server, namespace, returned));
   const sinceMs = Date.now();
-  await sleep(COMPARED_MS + TIMEOUT_MS);
+  await sleep(COMPARED_MS + TIMEOUT_MS + PRINT_DELAY_MS);
   stage.expectNoHarm({
     checked: traffic.stats(RETURNING, sinceMs),
     control: traffic.stats(CONTROL, sinceMs),

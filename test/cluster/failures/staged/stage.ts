@@ -123,7 +123,7 @@ export class Stage {
     return shop;
   }
 
-  /** Like `openShop`, and pauses the client of the shop that stays. Two shops with all services need more than two slow cores. */
+  /** Like `openShop`, but pauses the client of the shared shop: two slow cores cannot run both clients. */
   openOnlyShop(name: string, options: Partial<ShopOptions>): Promise<Shop> {
     this.undo.use(this.shop.pauseClient());
     return this.openShop(name, options);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeFacts } from "../../harness/facts.ts";
 import { resourcePath, type TestCluster } from "../../support/test-cluster.ts";
-import { type Pace, Traffic, type TrafficStats } from "../../support/traffic.ts";
+import { type Pace, PRINT_DELAY_MS, Traffic, type TrafficStats } from "../../support/traffic.ts";
 import { deletePods, type Pod, SHOP_POD, startPods, until, untilRulesExist } from "./pods.ts";
 import { FIRST_CHECKS_MS } from "./service-cases.ts";
 import { ACTIVE_PASSIVE } from "./services.ts";
@@ -53,7 +53,7 @@ export class Trial {
   ): Promise<Readonly<Record<"checked" | "control", TrafficStats>>> {
     const sinceMs = Date.now();
     await apply();
-    await sleep(this.#options.pace.timeoutMs);
+    await sleep(this.#options.pace.timeoutMs + PRINT_DELAY_MS);
     const statsOf = (target: string) => this.#traffic.stats(target, sinceMs, this.#stage.server);
     return { checked: statsOf(CHECKED), control: statsOf(CONTROL) };
   }
