@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { SERVICE_NAME_LABEL } from "../../../src/model/well-known-labels.ts";
 import { run } from "../commands.ts";
 import { log } from "../log.ts";
 import { ApiClient } from "../support/api-client.ts";
@@ -7,7 +8,6 @@ import type { ApiFacts } from "./facts.ts";
 import type { ClusterPlan, NodePlan } from "./topology.ts";
 
 const INTERVAL_MS = 500;
-const SERVICE_NAME = "kubernetes.io/service-name";
 
 interface LoadBalancer {
   readonly ip: string;
@@ -62,7 +62,7 @@ export class LoadBalancers implements AsyncDisposable {
     const names = services.map(({ metadata }) => metadata.name);
     const slices = await this.#api.list<EndpointSlice>(
       "/apis/discovery.k8s.io/v1/endpointslices",
-      `labelSelector=${encodeURIComponent(`${SERVICE_NAME} in (${names.join()})`)}`,
+      `labelSelector=${encodeURIComponent(`${SERVICE_NAME_LABEL} in (${names.join()})`)}`,
     );
     for (const service of services) await this.#reconcile(service, slices);
   }
@@ -72,7 +72,7 @@ export class LoadBalancers implements AsyncDisposable {
     const balancer = this.#byService.get(uid) ?? (await this.#assignAddress(service));
     this.#byService.set(uid, balancer);
     const slices = allSlices.filter(
-      ({ metadata }) => metadata.namespace === namespace && metadata.labels?.[SERVICE_NAME] === name,
+      ({ metadata }) => metadata.namespace === namespace && metadata.labels?.[SERVICE_NAME_LABEL] === name,
     );
     const ready = endpointsOf(slices).filter(({ conditions }) => conditions?.ready);
     const node = [balancer.node ?? [], this.#plan.nodes]
