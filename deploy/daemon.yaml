@@ -1,5 +1,5 @@
 # This file has the daemon's configuration, its two replicas, and the Service that other clusters connect to. Replace REGISTRY.
-# It is the same for all clusters: the cluster id comes from the ClusterProperty cluster.clusterset.k8s.io (manual/topics/install-options.md).
+# It is the same for all clusters: the cluster id comes from the ClusterProperty cluster.clusterset.k8s.io (manual/topics/manifests.md).
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -27,6 +27,11 @@ export function partOf(markdown: string, heading: string): string {
   return part;
 }
 
+/** Returns the section with this `##` title as a page of its own: each heading loses one `#`. */
+export function sectionAsPage(markdown: string, title: string): string {
+  return partOf(markdown, `## ${title}`).replaceAll(/^#(?=#+ )/gm, "");
+}
+
 /** Returns the commands in all `sh` blocks of a Markdown text. */
 export function allCommandsOf(markdown: string): string {
   const blocks = [...markdown.matchAll(/^( *)```sh\n([\s\S]*?)^ *```$/gm)];

@@ -49,9 +49,9 @@ test("the API accepts the drains that commands.md sets with kubectl", async () =
   assert.match(await run(commands), /west patched.*cart annotated/s);
 });
 
-test("the NetworkPolicy of production.md contains the addresses that its command prints", async () => {
-  const page = readPage("guide/production");
-  const [command] = /^.* get pods .*$/m.exec(commandsOf(page, "## NetworkPolicies"))!;
+test("the NetworkPolicy of network-policies.md contains the addresses that its command prints", async () => {
+  const page = readPage("topics/network-policies");
+  const [command] = /^.* get pods .*$/m.exec(commandsOf(page, "## Admit remote clients"))!;
   const addresses = (await run(command)).trim().split(" ");
   const policy = allYamlOf(page).find((text) => text.includes("kind: NetworkPolicy"))!;
   const admitted = ipaddr.IPv4.parseCIDR(parse(policy).spec.ingress[0].from[1].ipBlock.cidr);

@@ -1,4 +1,4 @@
-# Resets dead connections on the clients' nodes: see manual/guide/clients.md.
+# Resets dead connections on the clients' nodes: see manual/topics/node-agent.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -94,7 +94,7 @@ export function overlapWarnings(
       const flags = [first, second].flatMap(({ id }) => ["--translate", `${id}:POD_RANGE=UNIQUE_RANGE`]);
       return [
         `The pods of ${first.context} and ${second.context} both have addresses in ${range}, so they cannot reach each other.`,
-        `Either connect them by a tunnel that translates the ranges (${CLI_COMMAND} docs networks), and run: ${session.suggest([first.context, second.context], "join", ...flags)}.`,
+        `Either connect them by a tunnel that translates the ranges (${CLI_COMMAND} docs tunnel), and run: ${session.suggest([first.context, second.context], "join", ...flags)}.`,
         `Or ${USE_NETWORKS}`,
       ].join(" ");
     }),

@@ -47,6 +47,6 @@ export function sourceLines(cases: readonly CaseResult[]): readonly string[] {
   });
   const replaced = all.filter(({ owner }) => owner === "clientNode" || owner === "other");
   const clusters = listText([...new Set(replaced.map(({ to }) => to))].sort(), MAX_NAMED);
-  const advice = `  ${MARKS.warning} Masquerading or NAT replaces the clients' addresses, so NetworkPolicies and firewalls in ${clusters} must admit such addresses: ${CLI_COMMAND} docs production`;
+  const advice = `  ${MARKS.warning} Masquerading or NAT replaces the clients' addresses, so NetworkPolicies and firewalls in ${clusters} must admit such addresses: ${CLI_COMMAND} docs network-policies`;
   return ["source addresses", ...fitTable(rows, "  "), ...(replaced.length > 0 ? [advice] : [])];
 }

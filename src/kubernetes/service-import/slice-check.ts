@@ -13,7 +13,7 @@ import { LastingDifferences } from "./lasting-differences.ts";
 import { type Difference, findDifferences } from "./slice-differences.ts";
 
 /**
- * Checks that the backends which a data plane reads for each ClusterSet IP are those of the plan: see deploy/manual/reference/rules.md.
+ * Checks that the backends which a data plane reads for each ClusterSet IP are those of the plan: see ../README.md.
  * A service is compared only after a change of its plan or its objects.
  */
 export class SliceCheck implements Disposable {

@@ -1,18 +1,18 @@
 import { readFileSync } from "node:fs";
-import { commandsOf, partOf } from "../documents.ts";
+import { commandsOf, sectionAsPage } from "../documents.ts";
 
 /**
  * Returns the text of a page, such as `guide/install`.
- * @param section title of a `##` heading. Only that section is returned, as a page of its own: each heading loses one `#`
+ * @param section title of a `##` heading. Only that section is returned, as a page of its own
  */
 export function readManual(page: string, section?: string): string {
   const text = readFileSync(new URL(`../../../deploy/manual/${page}.md`, import.meta.url), "utf8");
-  return section === undefined ? text : partOf(text, `## ${section}`).replaceAll(/^#(?=#+ )/gm, "");
+  return section === undefined ? text : sectionAsPage(text, section);
 }
 
 /** Returns the commands of the manual that install east and west with plain manifests, join them, and export a service. */
 export function plainInstallation(): string {
-  const page = readManual("topics/install-options", "Plain manifests");
+  const page = readManual("topics/manifests");
   const steps = (page.match(/^## \d\. .*/gm) ?? []).map((heading) => commandsOf(page, heading));
   const forEast = steps.slice(0, -1).join("");
   const forWest = forEast.replace("CLUSTER=east", "CLUSTER=west");

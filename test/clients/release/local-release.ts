@@ -17,7 +17,7 @@ import { GO_ENVIRONMENT, GO_FLAGS } from "../../cluster/programs/build.ts";
 import { cached } from "../../cluster/programs/cache.ts";
 import { installFromConda } from "../../cluster/programs/conda.ts";
 import { findHelm } from "../charts/helm.ts";
-import { readManual } from "../install/manual.ts";
+import { sectionAsPage } from "../documents.ts";
 import { emptyFolder } from "./installed.ts";
 import { TOOL_VERSIONS } from "./tool-versions.ts";
 
@@ -28,7 +28,10 @@ const ADDRESS = `127.0.0.1:${PORT}`;
 export const REGISTRY = `localhost:${PORT}/team`;
 export const IMAGE = `${REGISTRY}/causeway:${VERSION}`;
 export const REPOSITORY = "https://git.example/team/causeway";
-export const RELEASES_PAGE = readManual("topics/install-options", "From a release");
+export const RELEASES_PAGE = sectionAsPage(
+  readFileSync(`${PROJECT}deploy/release/README.md`, "utf8"),
+  "Install from a release",
+);
 
 /** Folders with Helm, oras and cosign. */
 export const TOOLS = [

@@ -16,7 +16,7 @@ const ROWS: Readonly<Record<keyof typeof PROMISED_SECONDS, RegExp>> = {
 };
 
 test("the staged failures have the time limits that the manual promises", () => {
-  const page = readManual("reference/rules");
+  const page = readManual("reference/checks");
   const promised = Object.entries(ROWS).map(([failure, row]) => [failure, Number(row.exec(page)?.[1])]);
   assert.deepEqual(Object.fromEntries(promised), PROMISED_SECONDS);
 });

@@ -1,4 +1,4 @@
-/** The times within which traffic leaves each failure, as "What fails" in deploy/manual/reference/rules.md promises them. */
+/** The times within which traffic leaves each failure, as "What fails" in deploy/manual/reference/checks.md promises them. */
 export const PROMISED_SECONDS = {
   node: 6,
   unreportedNode: 10,

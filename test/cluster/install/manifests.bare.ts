@@ -20,9 +20,7 @@ test("after the installation with plain manifests and openssl, a pod reaches a s
 });
 
 test("the removal with kubectl alone withdraws the exports and leaves no derived Service", async () => {
-  await shell.run(
-    commandsOf(readManual("topics/install-options", "Plain manifests"), "## Uninstall with kubectl"),
-  );
+  await shell.run(commandsOf(readManual("topics/manifests"), "## Uninstall with kubectl"));
   assert.equal(await east.kubectl.ok("-n shop get services,serviceimports -o name"), "service/orders\n");
   await waitFor(
     "the import to be deleted",

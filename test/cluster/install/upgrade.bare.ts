@@ -14,7 +14,7 @@ import { findReleasedLayer } from "./released-image.ts";
 import { dnsAddress, expectPropagation, listAddresses, recordAnswers } from "./upgrade-checks.ts";
 import { exportAndReachOrders, Shell, startShop, WAIT } from "./user.ts";
 
-const PAGE = readManual("topics/install-options", "Plain manifests");
+const PAGE = readManual("topics/manifests");
 const RELEASED_IMAGE = `${REGISTRY}/causeway:released`;
 
 const clusters = openClusters().clusters.slice(0, 2);

@@ -1,4 +1,4 @@
-/** Follows "Connect two sites" of deploy/manual/topics/networks.md on the clusters of `--sites`. */
+/** Follows deploy/manual/topics/tunnel.md on the clusters of `--sites`. */
 import { readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { commandsOf } from "../../clients/documents.ts";
@@ -13,7 +13,7 @@ import { unpackDebian } from "../programs/debian.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
 import { waitFor } from "../wait.ts";
 
-const PAGE = readManual("topics/networks", "Connect two sites");
+const PAGE = readManual("topics/tunnel");
 const PACKAGES = ["wireguard-tools", "wireguard-go", "nftables", "conntrack", "iputils-ping"];
 const PATH = "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 

@@ -140,7 +140,7 @@ describe("with the manual's policy", () => {
     await untilHealthy();
     t.after(() => west.kubectl.ok("-n shop delete networkpolicies --all"));
     await applyText(west, networkPolicy("shop", "deny", { podSelector: {}, policyTypes: ["Egress"] }));
-    await applyText(west, policyOf("guide/production", "client"));
+    await applyText(west, policyOf("topics/network-policies", "client"));
     const output = await expectCommand("verify --context west -n shop", 2, /do not admit the test pods/);
     t.diagnostic(output);
     assert.doesNotMatch(output, /drain/);

@@ -86,7 +86,7 @@ for (const variant of [REJECTING, DROPPING]) {
       "verify --contexts west,east --only connect",
       0,
       /west to east +172\.30\.2\.1 /,
-      /docs production/,
+      /docs network-policies/,
     );
 
     for (const name of [active, standby]) await applyText(east, serverPolicy(name));

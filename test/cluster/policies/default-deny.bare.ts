@@ -47,7 +47,7 @@ before(async () => {
   await using _network = await useNetwork(DROPPING);
   await Promise.all(["causeway-system", "shop", "monitoring"].map(createNamespace));
   await Promise.all([east, west].map(denyByDefault));
-  await runSuggested(readManual("topics/install-options"), APPLY_POLICIES); // The page's command is for east.
+  await runSuggested(readManual("topics/network-policies"), APPLY_POLICIES); // The page's command is for east.
   [blocked] = await Promise.all([followStepOfInstall(), install(east), install(west), startShop()]);
   await shell.run("causeway join --contexts east,west --timeout 4m");
   await preferOwnPods(west, "cart");
@@ -77,7 +77,7 @@ async function followStepOfInstall(): Promise<typeof blocked> {
 async function startShop(): Promise<void> {
   await applyText(east, serverPolicy());
   await applyText(west, forClientsOfEast(serverPolicy()));
-  await applyText(west, policyOf("guide/production", "client"));
+  await applyText(west, policyOf("topics/network-policies", "client"));
   await permitEgress("monitoring", {});
   await Promise.all([
     ...[east, west].map((cluster) => startService(cluster, "cart")),

@@ -23,10 +23,10 @@ import { applyText, networkPolicy, policyOf, serverPolicy } from "./recipes.ts";
 import { ClientPod, clustersetName, DROPPED, REJECTED, startService } from "./workloads.ts";
 
 const CART = clustersetName("cart");
-const RECIPE = readManual("guide/production", "NetworkPolicies");
+const RECIPE = readManual("topics/network-policies", "Admit remote clients");
 const [SHOW_SOURCES, SHOW_NODES, SHOW_PODS, TEST_SERVICE] = commandsOf(
-  readManual("guide/production"),
-  "## NetworkPolicies",
+  readManual("topics/network-policies"),
+  "## Admit remote clients",
 ).split("\n");
 
 const remoteClient = new ClientPod(west);
@@ -77,7 +77,7 @@ for (const variant of OPPOSITES) {
     await untilPasses("the API server", async () =>
       assert.match(await remoteClient.connect(apiServer, port), /succeeded/),
     );
-    await using _policy = await applyText(west, policyOf("guide/production", "client"));
+    await using _policy = await applyText(west, policyOf("topics/network-policies", "client"));
     await remoteClient.untilBlocked(apiServer, variant.drops ? DROPPED : REJECTED, port);
     assert.deepEqual(await remoteClient.respondingPods(CART, 30), new Set(cartPods));
     await expectCommand("status --context west", 0);

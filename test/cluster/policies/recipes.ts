@@ -22,7 +22,7 @@ export function policyOf(page: string, name: string): string {
 
 /** Returns the manual's policy that admits the clients of west to `cart`, for this service and without some parts. */
 export function serverPolicy(service = "cart", ...without: readonly Part[]): string {
-  let policy = policyOf("guide/production", "cart").replaceAll("cart", service);
+  let policy = policyOf("topics/network-policies", "cart").replaceAll("cart", service);
   for (const part of without) {
     assert.match(policy, PARTS[part]);
     policy = policy.replace(PARTS[part], "");
