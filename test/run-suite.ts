@@ -13,6 +13,7 @@ const SHARED = [
   ["demo", "dns", "gossip", "grpc"],
 ];
 const IMPORTS = `import { after, suite } from "node:test";
+import { assertRealTime } from "../../test/support/real-time.ts";
 import { failIfStillRunning } from "../../test/support/still-running.ts";
 `;
 /** This limit only ends a test that hangs. */
@@ -29,7 +30,9 @@ function writePrograms(folder: string, groups: readonly (readonly string[])[]): 
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   for (const [index, files] of groups.entries()) {
-    const suites = files.map((file) => `await suite("${file}", () => import("../../${file}"));\n`);
+    const suites = files.map(
+      (file) => `await suite("${file}", () => { after(assertRealTime); return import("../../${file}"); });\n`,
+    );
     const name = String(index).padStart(3, "0");
     writeFileSync(`${folder}/${name}.js`, `${IMPORTS}\n${suites.join("")}after(failIfStillRunning);\n`);
   }

@@ -59,12 +59,14 @@ test("sendRequest yields to the event loop once its chunks have taken a turn", a
 });
 
 test("sendRequest delivers a batch of watch events in one turn, even if each takes the time of a turn", (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => nowMs);
   const countUntilPause = (eventBytes: number, eventMs: number) => {
     const connection = new FakeConnection();
     let count = 0;
-    t.mock.method(performance, "now", () => count * eventMs);
     void sendRequest(connection, { ...request, signal: never }, () => () => {
       count += 1;
+      nowMs += eventMs;
     });
     connection.begin();
     while (!connection.calls.includes("pause")) connection.data(eventBytes);
