@@ -28,5 +28,5 @@ export interface ClusterContext extends DaemonContext {
 export interface PipelineContext
   extends Pick<ClusterContext, "config" | "log" | "self" | "client" | "kubernetes"> {
   readonly clock: Clock;
-  readonly replica: Pick<Replica, "namespace" | "isLeader" | "hasLiveLeader" | "describe">;
+  readonly replica: Pick<Replica, "namespace" | "isLeader" | "hasReliableLeader" | "wasCutOff" | "describe">;
 }

@@ -4,6 +4,7 @@ import type { Logger } from "pino";
 import type { Config } from "../config/config.ts";
 import type { KubeClient } from "../kubernetes/client/client.ts";
 import { findNamespace } from "../kubernetes/client/kubeconfig.ts";
+import type { ReplicaContacts } from "../kubernetes/leader-election/handover.ts";
 import { LeaderElector, type LeaderStatus } from "../kubernetes/leader-election/leader-election.ts";
 import type { MemberView } from "../model/member.ts";
 import { systemClock } from "../runtime/clock.ts";
@@ -34,9 +35,19 @@ export class Replica {
     return this.#elector?.isLeader ?? false;
   }
 
-  /** Whether another replica is the leader, and has renewed its Lease lately. */
-  get hasLiveLeader(): boolean {
-    return this.#elector?.hasLiveLeader ?? false;
+  /** Whether another replica is the leader, has renewed its Lease lately, and does not seem cut off. */
+  get hasReliableLeader(): boolean {
+    return this.#elector?.hasReliableLeader ?? false;
+  }
+
+  /** Whether this follower alone is cut off from the peers and the leader, or was a moment ago. */
+  get wasCutOff(): boolean {
+    return this.#elector?.wasCutOff ?? false;
+  }
+
+  /** How long this follower has had no session with a leader that renews the Lease. */
+  get disconnectedMs(): number {
+    return this.#elector?.disconnectedMs ?? 0;
   }
 
   /** Undefined before {@link join}. */
@@ -58,7 +69,7 @@ export class Replica {
    * Takes part in the leader election.
    * @param onChange called when {@link isLeader} changes
    */
-  join(client: KubeClient, log: Logger, onChange: () => void): AsyncDisposable {
+  join(client: KubeClient, log: Logger, contacts: ReplicaContacts, onChange: () => void): AsyncDisposable {
     const { leaseMs, renewMs, retryMs } = this.#config.replica;
     this.#elector = new LeaderElector({
       client,
@@ -69,6 +80,7 @@ export class Replica {
       random: systemRandom,
       log,
       times: { leaseDurationMs: leaseMs, renewDeadlineMs: renewMs, retryPeriodMs: retryMs },
+      contacts,
       onChange,
     });
     return this.#elector;

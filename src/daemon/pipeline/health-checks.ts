@@ -43,7 +43,7 @@ export function createHealthCheck(sources: HealthSources): HealthCheck {
     lastHeardMs: sources.lastHeardMs,
     isCutOff: (cluster) => resolver.isCutOff(cluster),
     storedOf: (cluster) => readStoredHealth(kubernetes.informers.members.get(cluster)),
-    isFollowing: () => replica.hasLiveLeader && !client.health.isDown,
+    isFollowing: () => replica.hasReliableLeader && !client.health.isDown,
     onServicesChanged: (services) => resolver.enqueue(services),
     onPeerChanged: (peer, isPathChanged) => {
       const { state, evidence, message, findings = [] } = check.viewOf(peer);

@@ -115,6 +115,10 @@ export class Replicas {
     return replica === this.#self.replica || this.sessions.some(({ hello }) => hello?.replica === replica);
   }
 
+  get isAnyMissing(): boolean {
+    return this.#addresses.some((each) => !this.isConnectedAt(each));
+  }
+
   isConnectedTo(cluster: ClusterId): boolean {
     return this.sessionTowards(cluster) !== undefined;
   }

@@ -140,6 +140,10 @@ export class Session {
     return this.#silence.silentAtMs;
   }
 
+  get lateAtMs(): number {
+    return this.#silence.lateAtMs;
+  }
+
   get rttMs(): number | undefined {
     return this.#silence.rttMs;
   }
