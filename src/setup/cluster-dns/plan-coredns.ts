@@ -99,7 +99,7 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
     missingZones,
     changes,
     instructions: [...conflicts, ...separate.instructions],
-    warnings: changes.flatMap((change) => revertWarnings(change, block, isKubespray)),
+    warnings: changes.flatMap((change) => revertWarnings(change, block, isKubespray, configuration.userFile)),
     requirements: [
       ...reloadRequirements(server, configuration, main, wanted),
       ...platformRequirements(main.file.configMap),

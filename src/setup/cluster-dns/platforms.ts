@@ -67,6 +67,7 @@ export function revertWarnings(
   change: DnsChange,
   block: WantedBlock,
   isKubespray: boolean,
+  userFile?: ConfigFile,
 ): readonly string[] {
   const { configMap, key, after } = change;
   const tool = findRevertingOwner(change)?.name;
@@ -91,7 +92,11 @@ export function revertWarnings(
   };
   const owner = tool ?? Object.entries(owners).find(([, isOwner]) => isOwner)?.[0];
   if (owner === undefined) return [];
-  const start = `${owner} manages ${subject}, and may revert the change. To keep it, make the source of that ConfigMap contain this block once:`;
+  const step =
+    userFile === undefined || userFile.configMap.metadata.name === name
+      ? "make the source of that ConfigMap contain this block once"
+      : `move this block to the key ${userFile.key} of ${showConfigMap(userFile.configMap)}, which the Corefile imports. CoreDNS does not start while both have it`;
+  const start = `${owner} manages ${subject}, and may revert the change. To keep it, ${step}:`;
   return [[start, ...blockLines(block)].join("\n")];
 }
 

@@ -52,6 +52,8 @@ export interface Configuration {
   readonly blocks: readonly ServerBlock[];
   /** A file of its own for Causeway, if the Corefile imports server blocks from a ConfigMap. It may not exist yet. */
   readonly importedFile: ConfigFile | undefined;
+  /** A file in another ConfigMap from which the Corefile imports server blocks. Providers offer one for the user's zones. */
+  readonly userFile: ConfigFile | undefined;
 }
 
 export const IMPORTED_KEY = "causeway.server";
@@ -71,11 +73,18 @@ export function findFiles(mounts: readonly Mount[], pattern: string): readonly C
   );
 }
 
+/** Returns the key that the container would see at this path. */
+function fileAt({ folder, configMap, keys }: Mount, path: string): ConfigFile | undefined {
+  const name = posix.relative(folder, path);
+  const key = keys === undefined ? /^\w[-\w.]*$/.exec(name)?.[0] : keys.get(name);
+  return key === undefined ? undefined : { configMap, key };
+}
+
 /** Reads all server blocks as CoreDNS does, following imports. @throws CorefileError */
 export function readConfiguration(source: ConfigSource): Configuration {
   const reader = new Reader(source);
   const blocks = findFiles(source.mounts, source.path).flatMap((file) => reader.readBlocks(file));
-  return { blocks, importedFile: reader.importedFile };
+  return { blocks, importedFile: reader.importedFile, userFile: reader.userFile };
 }
 
 /** Returns the zones that an address of a server block or an argument of a plugin stands for. */
@@ -130,6 +139,17 @@ class Reader {
       );
     });
     return mount && { configMap: mount.configMap, key: IMPORTED_KEY };
+  }
+
+  /** The file need not exist yet. */
+  get userFile(): ConfigFile | undefined {
+    const { mounts, path } = this.#source;
+    const mainName = findFiles(mounts, path)[0]?.configMap.metadata.name;
+    const others = mounts.filter(({ configMap }) => configMap.metadata.name !== mainName);
+    return this.#serverPatterns
+      .map((pattern) => pattern.replace("*", "causeway"))
+      .filter((file) => !this.#directivePatterns.some((pattern) => posix.matchesGlob(file, pattern)))
+      .flatMap((file) => others.flatMap((mount) => fileAt(mount, file) ?? []))[0];
   }
 
   readBlocks(file: ConfigFile): readonly ServerBlock[] {

@@ -10,7 +10,16 @@ import { screen, terminal } from "../../../src/cli/output.ts";
 import { contentOf, parseCorefile } from "../../../src/setup/cluster-dns/corefile.ts";
 import { stepsOf } from "../../../src/setup/cluster-dns/dns-plan.ts";
 import type { KubeObject } from "../../../src/setup/object-types.ts";
-import { coreDns, DAEMON, DnsObjects, kubeDns, mainBlock, nodeCache, RECONCILE } from "./platforms.ts";
+import {
+  configMap,
+  coreDns,
+  DAEMON,
+  DnsObjects,
+  kubeDns,
+  mainBlock,
+  nodeCache,
+  RECONCILE,
+} from "./platforms.ts";
 
 interface ChartServer {
   readonly zones: readonly { zone: string; scheme?: string; use_tcp?: boolean }[];
@@ -143,3 +152,21 @@ test("the entries for Kubespray complete the forwarding", async () => {
       .join("");
   await assertFinished(objects(render("nodelocaldns_external_zones"), render("coredns_external_zones")));
 });
+
+for (const [pattern, key] of [
+  ["Corefile", "Corefile"],
+  ["*.conf", "causeway.conf"],
+] as const)
+  test(`the warning of a revert names the ConfigMap from which a managed Corefile imports ${pattern}`, async () => {
+    const managed = coreDns(`${mainBlock()}import /etc/coredns/custom/${pattern}\n`, {
+      hasCustom: true,
+      labels: RECONCILE,
+    });
+    const [warning = ""] = (await new DnsObjects(managed).plan()).warnings;
+    assert.ok(
+      warning.includes(`move this block to the key ${key} of ConfigMap kube-system/coredns-custom`),
+      warning,
+    );
+    const [block] = await textsToCopy(managed);
+    await assertFinished([...managed, configMap("coredns-custom", { [key]: CORP + block! })]);
+  });
