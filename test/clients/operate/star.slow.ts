@@ -50,6 +50,13 @@ async function addSettings(id: string, file: string): Promise<void> {
   await daemon.replace();
 }
 
+/** While a team is new, `status` advises the page's join, and a join of all contexts warns. */
+async function expectAdviceFor(join: string): Promise<void> {
+  const advice = await awaitCommand(`status ${CONTEXTS}`, 0, new RegExp(`causeway ${join}$`, "m"));
+  assert.doesNotMatch(advice, /join --contexts \w+,\w+,/);
+  await awaitCommand(`join ${CONTEXTS} --dry-run`, 0, /! north and west are teams of a star/);
+}
+
 /** Runs commands of the page. Those of Causeway run in this process, and are repeated until they exit with 0. */
 async function run(commands: string): Promise<string> {
   await shell(commands.replace(CAUSEWAY, "true"));
@@ -58,6 +65,7 @@ async function run(commands: string): Promise<string> {
     const [, id, file = ""] = /^install --context (\w+) --config (\S+)$/.exec(line) ?? [];
     if (id === undefined) {
       await untilDaemonsReady(demo, new AbortController().signal);
+      if (line.startsWith("join")) await expectAdviceFor(line);
       printed = await awaitCommand(line, 0);
     } else await addSettings(id, file);
   }
