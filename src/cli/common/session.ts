@@ -10,6 +10,7 @@ import { type ContextGroup, type GroupOptions, groupContexts, mapClusters } from
 import { DaemonClient, type DaemonClientOptions } from "./daemon-client.ts";
 import { findDaemonNamespace } from "./daemon-namespace.ts";
 import type { Health } from "./health.ts";
+import { mergedKubeconfigWarnings } from "./merged-kubeconfigs.ts";
 import type { Line, Printer } from "./printer.ts";
 import { durationText, MARKS, shellCommand } from "./text.ts";
 
@@ -237,6 +238,7 @@ export class Session implements AsyncDisposable {
   async #findGroups(): Promise<readonly ContextGroup[]> {
     const { contexts, kubeconfig, requestTimeoutMs: timeoutMs } = this.options;
     const opened = await Promise.all(contexts.map((each) => Kubectl.open(each, { kubeconfig, timeoutMs })));
+    this.output.error(...mergedKubeconfigWarnings(opened.map(({ context }) => context)));
     const groups = await groupContexts(
       opened.map(({ context }) => this.kubectl(context)),
       this.options,

@@ -1,9 +1,12 @@
+import { delimiter } from "node:path";
+import { kubeconfigFiles } from "../../kubernetes/client/kubeconfig.ts";
 import { CLUSTER_ID_PROPERTY } from "../../kubernetes/clusterset-member/cluster-property-controller.ts";
 import { isClusterId } from "../../model/names.ts";
 import { parseSettings } from "../../setup/daemon-settings.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { text } from "../../text/json.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
+import { mergedKubeconfigWarnings } from "../common/merged-kubeconfigs.ts";
 import type { Session } from "../common/session.ts";
 import { findObject, HELM_ID_CONFIG_MAP, type Installation } from "./installation.ts";
 
@@ -49,6 +52,14 @@ export function chooseClusterId(
       `! The cluster id will be "${id}", the name of the context. Many clusters have a context of this name, and each needs its own id: see --cluster-id`,
     );
   if (present === "" || id === present) return id;
+  const files = kubeconfigFiles(process.env).join(delimiter);
+  const destination = `Context "${context}" of kubeconfig ${files} leads to the cluster "${present}"`;
+  if (mergedKubeconfigWarnings([context]).length > 0)
+    throw usageError(`${destination}. Correct the kubeconfig, and repeat this command`);
+  if (context !== present)
+    session.output.error(
+      `! ${destination}. If you meant another cluster, correct the kubeconfig, and run none of the commands below`,
+    );
   const kubectl = (...words: readonly string[]) => session.suggestKubectl(context, ...words);
   const steps = [
     ...(found.objects.has("Deployment/causeway") ? [session.suggest(context, "uninstall", "--yes")] : []),

@@ -42,8 +42,38 @@ export function findAccount(options: FindAccountOptions): Account {
   const { environment } = options;
   if (options.kubeconfig) return fromFiles([options.kubeconfig], options);
   if (environment.KUBERNETES_SERVICE_HOST && !options.context) return inCluster(options);
+  return fromFiles(kubeconfigFiles(environment), options);
+}
+
+/** The files that kubectl merges without `--kubeconfig`. */
+export function kubeconfigFiles(environment: FindAccountOptions["environment"]): readonly string[] {
   const files = (environment.KUBECONFIG ?? "").split(delimiter).filter((file) => file !== "");
-  return fromFiles(files.length > 0 ? files : [join(homedir(), ".kube", "config")], options);
+  return files.length > 0 ? files : [join(homedir(), ".kube", "config")];
+}
+
+/** A cluster of a kubeconfig that an earlier file replaces, by another server under the same name. */
+export interface ShadowedCluster {
+  readonly name: string;
+  readonly file: string;
+  readonly earlierFile: string;
+}
+
+/**
+ * Finds the contexts that lead to another server than in their own file.
+ * @throws DaemonError CONFIG_INVALID if a file is invalid
+ */
+export function findShadowedClusters(files: readonly string[]): ReadonlyMap<string, ShadowedCluster> {
+  const configs = files.flatMap((file) => readText(file, true) ?? []).map(parseKubeconfig);
+  const shadowed = new Map<string, ShadowedCluster>();
+  for (const context of new Set(configs.flatMap(({ contexts }) => [...contexts.keys()]))) {
+    const own = configs.find(({ contexts }) => contexts.has(context))!;
+    const name = own.contexts.get(context)!.text("cluster") ?? "";
+    if (!own.clusters.has(name)) continue;
+    const used = configs.find(({ clusters }) => clusters.has(name))!;
+    if (used.clusters.get(name)!.text("server") !== own.clusters.get(name)!.text("server"))
+      shadowed.set(context, { name, file: own.file, earlierFile: used.file });
+  }
+  return shadowed;
 }
 
 function inCluster({ environment, serviceAccountDirectory }: FindAccountOptions): Account {

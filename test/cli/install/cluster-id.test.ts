@@ -1,4 +1,6 @@
-import { test } from "node:test";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { type TestContext, test } from "node:test";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 /** Without an image, the command ends after it has chosen the id. */
@@ -33,9 +35,41 @@ test("install warns of a common context name only if that becomes the id", async
   await east.expect(
     "install --cluster-id=new",
     2,
+    '! Context "east" of kubeconfig … leads to the cluster "local". If you meant another cluster…',
     'This cluster has the id "local", which cannot change to "new"…',
     "… delete namespace …",
     "Then repeat this command…",
     "kubectl --context OTHER delete csm local",
   );
+});
+
+/** Sets KUBECONFIG to one file for each context. All files call their cluster `default`. */
+function mergeKubeconfigs(t: TestContext, portsByContext: Readonly<Record<string, number>>): void {
+  const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-kubeconfigs-`);
+  const before = process.env.KUBECONFIG;
+  t.after(() => {
+    folder.remove();
+    if (before === undefined) delete process.env.KUBECONFIG;
+    else process.env.KUBECONFIG = before;
+  });
+  const files = Object.entries(portsByContext).map(([name, port]) => {
+    const clusters = [{ name: "default", cluster: { server: `https://127.0.0.1:${port}` } }];
+    const file = `${folder.path}/${name}.yaml`;
+    writeFileSync(file, JSON.stringify({ clusters, contexts: [{ name, context: { cluster: "default" } }] }));
+    return file;
+  });
+  process.env.KUBECONFIG = files.join(":");
+}
+
+test("install advises no deletion if merged kubeconfigs lead a context to another cluster", async (t) => {
+  const north = new MemoryCluster(t);
+  north.put("ConfigMap/causeway-cluster-id", { data: { clusterId: "north" } });
+  mergeKubeconfigs(t, { north: 1, west: 2, alias: 1 });
+  await north.expect(
+    "install --context west --cluster-id west",
+    2,
+    '! Context "west" of kubeconfig …/west.yaml leads to the cluster of …/north.yaml, because both files call their cluster "default"…',
+    '… leads to the cluster "north". Correct the kubeconfig, and repeat this command',
+  );
+  for (const context of ["north", "alias"]) await north.expect(`install --context ${context}`, 2, NO_IMAGE);
 });
