@@ -150,7 +150,7 @@ async function compareNodePackages(downloads: NodeDownloads | undefined): Promis
 }
 
 async function addInstallFiles({ registry, image, out, source }: Release, scratch: string): Promise<void> {
-  cpSync(await writePackage(scratch, registry, source), join(out, FILES.npmPackage));
+  cpSync(await writePackage(scratch, registry, source.repository), join(out, FILES.npmPackage));
   const charts = CHARTS.map((chart) => join(scratch, "package/dist/deploy/charts", chart));
   if (source.repository !== undefined)
     for (const chart of charts)

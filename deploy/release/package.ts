@@ -2,23 +2,19 @@ import { cpSync, globSync, lstatSync, readFileSync, writeFileSync } from "node:f
 import { join } from "node:path";
 import manifest from "../../package.json" with { type: "json" };
 import { writeBundle } from "./bundle.ts";
-import { PROJECT, runTool, type Source } from "./project.ts";
+import { PROJECT, runTool } from "./project.ts";
 import { FILES } from "./release-files.ts";
 
 /**
- * Builds the npm package with the registry in its manifests and charts, so that `causeway install` needs no `--image`.
- * The libraries are bundled in the versions of package-lock.json, because npm ignores the lock file of a tarball.
+ * Builds the npm package. The libraries are bundled in the versions of package-lock.json, because npm ignores the lock file of a tarball.
  * @param folder receives the tarball, and its content as `package/`
+ * @param registry is written into the manifests and charts, so that `causeway install` needs no `--image`
  * @returns the path of the tarball
  */
-export async function writePackage(
-  folder: string,
-  registry: string,
-  { repository }: Source,
-): Promise<string> {
+export async function writePackage(folder: string, registry?: string, repository?: string): Promise<string> {
   const root = join(folder, "package");
   await writeBundle(join(root, "dist"), "package");
-  setRegistry(join(root, "dist/deploy"), registry);
+  if (registry !== undefined) setRegistry(join(root, "dist/deploy"), registry);
   for (const file of [...Object.values(manifest.bin), "src/cli/run-node", "README.md", "LICENSE"])
     cpSync(join(PROJECT, file), join(root, file));
   const { scripts: _scripts, dependencies: _bundled, devDependencies: _tools, ...published } = manifest;

@@ -50,7 +50,7 @@ test("causeway names the package of a missing libatomic", () => {
 });
 
 test("causeway explains a package that was packed without its build", () => {
-  assert.match(runCauseway({}), /^1 This package has no compiled code.*npm pack --ignore-scripts=false.*\n$/);
+  assert.match(runCauseway({}), /^1 This package has no compiled code.*npm run package.*\n$/);
 });
 
 test("no npm script runs the node of PATH", () => {
