@@ -13,11 +13,11 @@ import { decideTerms } from "../resolve/terms/decide-terms.ts";
 import { runInTurns } from "../runtime/event-loop.ts";
 import { Timers } from "../runtime/timers.ts";
 import { Forecaster } from "./forecaster.ts";
-import { History } from "./history.ts";
 import type { OutsideResolver } from "./outside-zone.ts";
 import { isOnlySuspected, PreparedDemotion, SUSPICION_DELAY_MS } from "./prepared-demotion.ts";
 import { type Exports, type InputSources, ResolveInputs } from "./resolve-inputs.ts";
 import { ResolveRateLimiter } from "./resolve-rate-limiter.ts";
+import { ResolverMemory } from "./resolver-memory.ts";
 
 /** Services whose result has changed. The value is undefined if no cluster exports the service any more. */
 export type ResolvedChanges = ReadonlyMap<ServiceName, ImportedService | undefined>;
@@ -37,7 +37,7 @@ interface ResolverOptions extends InputSources {
  * affects. A service that is enqueued several times is resolved once.
  */
 export class Resolver implements Disposable {
-  readonly history: History;
+  readonly memory: ResolverMemory;
   readonly forecaster: Forecaster;
   readonly #options: ResolverOptions;
   readonly #clusters: ClusterTracker;
@@ -65,9 +65,9 @@ export class Resolver implements Disposable {
     const pathEvidenceOf = (cluster: ClusterId) => health().evidenceOf(cluster);
     const policyOf = (cluster: ClusterId) => kubernetes.policyOf(cluster);
     this.#clusters = new ClusterTracker({ self, restored, expireAfterMs, policyOf, pathEvidenceOf });
-    this.history = new History(this.#clusters, clock);
-    this.#inputs = new ResolveInputs(options, this.#clusters, this.history);
-    this.forecaster = new Forecaster(this.#inputs, this.#clusters, this.history);
+    this.memory = new ResolverMemory(this.#clusters, clock);
+    this.#inputs = new ResolveInputs(options, this.#clusters, this.memory);
+    this.forecaster = new Forecaster(this.#inputs, this.#clusters, this.memory);
     const enqueue = (services: readonly ServiceName[]) => this.enqueue(services);
     this.#limiter = new ResolveRateLimiter(clock, enqueue);
     this.#serviceTimers = new Timers(clock, enqueue, "now");
@@ -76,7 +76,7 @@ export class Resolver implements Disposable {
   }
 
   get table(): Table {
-    return this.history.table;
+    return this.memory.table;
   }
 
   get pause(): Pause | undefined {
@@ -182,7 +182,7 @@ export class Resolver implements Disposable {
       if (!this.#limiter.isAllowed(service)) continue;
       const old = this.table.get(service);
       const result = this.#prepared?.take(service) ?? this.#resolve(service);
-      const { imported: after, nextChangeMs } = this.history.record(service, result);
+      const { imported: after, nextChangeMs } = this.memory.record(service, result);
       this.#serviceTimers.set(service, nextChangeMs);
       const isChanged = !isSame(old, after);
       // Store the result even if the service is unchanged, because its record versions may be newer. An unchanged service shares
@@ -192,7 +192,7 @@ export class Resolver implements Disposable {
       if (performance.now() >= untilMs) break;
     }
     const before = this.table;
-    this.history.table = before.with(resolved);
+    this.memory.table = before.with(resolved);
     if (changes.size > 0) this.#options.onResolved(changes, before);
   }
 
@@ -203,7 +203,7 @@ export class Resolver implements Disposable {
     const { admitted } = exports;
     const haveProbesFailed = (cluster: ClusterId) =>
       health().healthOf(service, cluster).probeResult === "unresponsive";
-    this.history.observe(service, admitted, haveProbesFailed);
+    this.memory.observe(service, admitted, haveProbesFailed);
     this.#limiter.record(
       service,
       admitted.reduce((sum, { endpoints }) => sum + endpoints.length, 0),
@@ -213,7 +213,7 @@ export class Resolver implements Disposable {
     // A cluster learns of promotions also while the service has no export.
     const decided = resolved === undefined ? input.terms && decideTerms([], input.terms) : resolved.terms;
     terms.follow(service, decided, resolved !== undefined);
-    if (resolved !== undefined) this.history.settle(resolved, admitted);
+    if (resolved !== undefined) this.memory.settle(resolved, admitted);
     return resolved;
   }
 
@@ -298,7 +298,7 @@ export class Resolver implements Disposable {
 
   #prepare(suspect: ClusterFacts | undefined): void {
     if (suspect === undefined) return;
-    // The history has not seen the changes of a service that the rate limiter holds back.
+    // The memory has not seen the changes of a service that the rate limiter holds back.
     const services = this.#servicesOf(new Set([suspect.cluster])).filter((each) =>
       this.#limiter.isAllowed(each),
     );

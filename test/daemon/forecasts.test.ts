@@ -76,11 +76,11 @@ test("a return that ends anyway is no consequence of losing an idle cluster, but
 test("a forecast changes no state", async () => {
   const service = await new ReturningService().start();
   await service.play("", "r");
-  const [table, stored] = [service.resolver.table, service.resolver.history.list()];
+  const [table, stored] = [service.resolver.table, service.resolver.memory.list()];
   for (const name of [EAST, WEST]) await forecast(service, { kind: "cluster", name });
   await service.setPods();
   assert.deepEqual(
-    [service.cart, service.resolver.history.list()],
+    [service.cart, service.resolver.memory.list()],
     [table.get(service.cart!.service), stored],
   );
 });

@@ -103,9 +103,9 @@ test("the forecast for the end of a pause moves no traffic between clusters whos
   await shop.setPause({ reason: "" });
   const east = makeState(EAST, {}, [makeEndpoint("10.1.0.1", { isNodeDown: true })]);
   shop.states.set(CART, shop.states.get(CART)!.with(0, east));
-  const recorded = resolver.history.list().failures;
+  const recorded = resolver.memory.list().failures;
   assert.deepEqual([shop.clustersInUse, resolver.forecaster.checkEffectsOf(CART)], [[WEST], []]);
-  assert.deepEqual(resolver.history.list().failures, recorded);
+  assert.deepEqual(resolver.memory.list().failures, recorded);
   await shop.setPause(undefined);
   assert.deepEqual(shop.clustersInUse, [WEST]);
 });

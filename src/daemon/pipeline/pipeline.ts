@@ -149,7 +149,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
       store: this.store,
       resolver: this.resolver,
       syncedClusters: this.syncedClusters,
-      sizes: this.resolver.history.sizes,
+      sizes: this.resolver.memory.sizes,
       importReports: new ImportReports(this.store),
       changes: this.changes,
       onImportErrorChanged: (service) => this.#importReporter.servicesChanged([service]),

@@ -21,7 +21,7 @@ const SHORT_HOLD_MS = 10_000;
  * All that the resolver remembers: its last results, and the failures, sizes and rollouts that it has seen. Unlike the other inputs
  * of a plan, no cluster can report these again.
  */
-export class History {
+export class ResolverMemory {
   /** The last result of each service. */
   table = Table.empty;
   readonly sizes = new SizeHistory();
