@@ -11,6 +11,7 @@ import { untilDaemonsReady } from "../../../src/demo/ready.ts";
 import { fields, items, text } from "../../../src/text/json.ts";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { status } from "../../daemon/demo-clusters.ts";
+import { SLICES } from "../../daemon/kinds.ts";
 import { eventually } from "../../support/eventually.ts";
 import { followPage } from "../../support/samples.ts";
 import { startDemoOnFreePorts } from "../../support/start-demo.ts";
@@ -129,4 +130,18 @@ test("a namespace that is not granted is only information while the centre lacks
   assert.match(metrics, /^causeway_problems\{code="UnusedNamespaceNotGranted",severity="info"\} 1$/m);
   await createNamespace("east");
   await eventually(async () => assert.deepEqual(await codes(), ["warning NamespaceNotGranted"]));
+});
+
+test("the page's commands separate two teams that were joined by mistake", async () => {
+  const north = clusterOf("north");
+  const importsFromWest = () =>
+    north.api.storage.list(SLICES, { labelSelector: "multicluster.kubernetes.io/source-cluster=west" })
+      .length > 0;
+  await expectCommand(`join ${CONTEXTS} --yes`, 0);
+  await eventually("north imports from west", importsFromWest);
+  const page = readFileSync(`${PROJECT}deploy/manual/topics/star.md`, "utf8");
+  await shell(page.match(/(?<=^\$ )kubectl .* delete clustersetmember .*/gm)!.join("\n"));
+  await eventually("north imports nothing from west", () => !importsFromWest());
+  for (const team of [north, clusterOf("west")])
+    await eventually(`${team.id} is a team again`, async () => (await status(team)).self.isTeam === true);
 });
