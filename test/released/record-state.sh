@@ -138,6 +138,13 @@ pods east stock 10.10.82 true true true true true true
 src/cli/causeway drain west --service shop/drafts --contexts east,west,north --yes
 kubectl --context west patch csm west --type merge -p '{"spec":{"pause":{"reason":"a test of the upgrade"}}}'
 
+# Attached names: north has a headless Service for db in each mode.
+for mode in all-pods local-first; do
+  printf '%s\n' --- 'apiVersion: v1' 'kind: Service' \
+    "metadata: {name: db-$mode, namespace: shop, annotations: {causeway.dev/attach: db, causeway.dev/attach-mode: $mode}}" \
+    "spec: {clusterIP: None, ports: $(kubectl --context east -n shop get service db -o 'jsonpath={.spec.ports}')}"
+done | kubectl --context north apply -f -
+
 # Results of the path check, which connects only to loopback addresses in the demo. At the end, north advertises a closed port.
 restart_with_checks() { restart_with "$1" checks "{listen: '127.0.0.1:$2', advertise: ['127.0.0.1:$3']}"; }
 restart_with_checks east 9301 9301

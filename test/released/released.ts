@@ -14,6 +14,7 @@ export const RELEASES = [
   "5a8007ad",
   "76f3d8ab",
   "0fbacace",
+  "ae2a2ca2",
 ] as const;
 export type Release = (typeof RELEASES)[number];
 
@@ -42,6 +43,9 @@ export const RELEASES_WITH_ZONES: readonly Release[] = RELEASES.slice(6);
 
 /** In the stored state of these releases, west has nodes in two regions. They also have the state `east-isolated`. */
 export const RELEASES_WITH_ISOLATIONS: readonly Release[] = RELEASES.slice(7);
+
+/** In the stored state of these releases, north attaches db to a headless Service in each mode. */
+export const RELEASES_WITH_NAMES: readonly Release[] = RELEASES.slice(9);
 
 /** The settings `outside` with which {@link RELEASES_WITH_ZONES} were recorded. */
 export const RECORDED_OUTSIDE = {

@@ -12,8 +12,8 @@ import { expectReleasedPods, openShellWithRelease, releaseCommands } from "./loc
 import { expectPropagation, listAddresses, recordAnswers, recordRequests } from "./upgrade-checks.ts";
 import { exportAndReachOrders, startShop } from "./user.ts";
 
-const PREVIOUS = RELEASES[8];
-const PREVIOUS_IMAGE = "causeway:0.8.0";
+const PREVIOUS = RELEASES[9];
+const PREVIOUS_IMAGE = "causeway:0.9.0";
 
 const clusters = openClusters().clusters.slice(0, 2);
 const [east, west] = [clusters[0]!, clusters[1]!];

@@ -6,12 +6,13 @@ import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../../src/demo/ports.ts";
 import { DEPLOYMENTS } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
 import type { KubeObject } from "../../../src/embedded-kubernetes/api/objects.ts";
-import { fields } from "../../../src/text/json.ts";
+import { fields, items } from "../../../src/text/json.ts";
 import {
   DOCUMENT_PATHS,
   EARLY_RELEASES,
   RECORDED_OUTSIDE,
   RELEASES,
+  RELEASES_WITH_NAMES,
   RELEASES_WITH_RETURNS,
   RELEASES_WITH_TRANSLATIONS,
   RELEASES_WITH_ZONES,
@@ -134,6 +135,32 @@ for (const release of RELEASES)
           assert.deepEqual(specs(today), specs(releasedObjects(release, id, resource)));
         }
     });
+
+    if (RELEASES_WITH_NAMES.includes(release))
+      test("keep the slices and host names of attached headless Services, which follow the pods again", async () => {
+        const { storage } = clusters.of("north").api;
+        const firstPods = (slices: readonly KubeObject[]) =>
+          new Map(
+            slices
+              .filter(({ metadata }) => metadata.labels?.["causeway.dev/attached-cluster"])
+              .map((slice) => [slice.metadata.uid, items(fields(slice).endpoints).slice(0, 2)]),
+          );
+        const stored = firstPods(releasedObjects(release, "north", SLICES));
+        assert.match(JSON.stringify([...stored]), /"hostname":"db-1"/);
+        clusters
+          .of("east")
+          .api.storage.patch(
+            "statefulsets.apps",
+            { namespace: "shop", name: "db" },
+            { spec: { replicas: 3 } },
+          );
+        for (const name of ["db-all-pods", "db-local-first"])
+          await eventually(
+            `${name} has the third pod`,
+            () => endpointsIn(clusters.of("north"), `kubernetes.io/service-name=${name}`).length === 3,
+          );
+        assert.deepEqual(firstPods(storage.list(SLICES)), stored);
+      });
 
     test("appear with the same fields and metrics over HTTP", async () => {
       // This field exists only for a path that is not verified. One that has worked is reported as broken after seconds.
