@@ -6,6 +6,8 @@ export type DataPlane = (typeof DATA_PLANES)[number];
 export interface DataPlaneStatus {
   readonly name: DataPlane;
   readonly basis: "configured" | "recognised" | "assumed";
+  /** Present while the slices are also written for Istio's ambient mode. */
+  readonly ambient?: true;
 }
 
 export const KUBE_PROXY_HEALTH_PORT = 10_256;

@@ -17,6 +17,9 @@ export const SLICES = "endpointslices.discovery.k8s.io";
 export const MEMBERS = "clustersetmembers.causeway.dev";
 export const POLICIES = "failoverpolicies.causeway.dev";
 export const CRDS = "customresourcedefinitions.apiextensions.k8s.io";
+export const AMBIENT_NAMESPACE = {
+  metadata: { name: "mesh", labels: { "istio.io/dataplane-mode": "ambient" } },
+};
 export const DERIVED = `shop/${derivedServiceName(CART)}`;
 
 /** After this time, all changes are written. It is longer than any interval between two writes of an object. */

@@ -64,6 +64,9 @@ const RESERVE_LIMITS: Readonly<Partial<Record<DataPlane, string>>> = {
   "kube-router": "; a reserve needs a running daemon",
 };
 
+const AMBIENT_NOTE =
+  "Mesh: Istio's ambient mode; STRICT refuses other clusters, and a reserve needs a running daemon";
+
 export function reportStatus(
   status: StatusDocument,
   { namespace, listsServices }: StatusFilter,
@@ -207,6 +210,7 @@ export function listNotes({ self, peers, loads, returns, drains, dataPlane }: St
           ),
         ]
       : []),
+    ...(dataPlane?.ambient ? [note("place", AMBIENT_NOTE)] : []),
   ];
 }
 

@@ -1,4 +1,3 @@
-import type { DataPlane } from "../../model/data-plane.ts";
 import { type ClusterId, isClusterId, namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { EndpointPort, Port } from "../../model/record.ts";
 import {
@@ -6,7 +5,7 @@ import {
   MOVED_ANNOTATION,
   SOURCE_CLUSTER_LABEL,
 } from "../../model/well-known-labels.ts";
-import { withoutIdleUdpPorts } from "../../resolve/outputs/data-plane-slices.ts";
+import { type Workarounds, withWorkarounds } from "../../resolve/outputs/data-plane-slices.ts";
 import type { SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import { stringMap } from "../../text/json.ts";
 import type { Lister } from "../informer/lister.ts";
@@ -45,13 +44,12 @@ export interface SliceContext extends Pick<ControllerContext, "cluster" | "write
 }
 
 /** The slices that an import shall have; none if it is removed. */
-interface PlannedSlices {
+interface PlannedSlices extends Workarounds {
   /** The ports of the import. */
   readonly ports: readonly Port[];
   readonly plans: readonly SlicePlan[];
   /** Slices that Kubernetes wrote while the derived Service had a selector. The caller deletes them afterwards. */
   readonly leftBehind?: readonly EndpointSliceObject[];
-  readonly dataPlane?: DataPlane;
   /** Whether the plans are the wanted state, and not a step towards it. */
   readonly isFinal?: boolean;
 }
@@ -215,7 +213,7 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
       continue;
     }
     const complete = withKeptPorts(moves.withUnmovedEndpoints(plan), kept, planned.ports);
-    const result = await writeSlice(run, withoutIdleUdpPorts(complete, planned.dataPlane), observed, owner);
+    const result = await writeSlice(run, withWorkarounds(complete, planned), observed, owner);
     if (result === "failed") firstFailed ??= plan;
     if (result !== "written") continue;
     handover.written(plan);

@@ -2,38 +2,74 @@ import { Counts } from "../../model/counts.ts";
 import type { DataPlane, DataPlaneStatus } from "../../model/data-plane.ts";
 import { OVN_PRIMARY_NETWORK_LABEL } from "../../model/well-known-labels.ts";
 import type { ClusterWarning } from "../../problems/facts.ts";
+import type { Clock } from "../../runtime/clock.ts";
 import { CILIUM_CRD_NAME } from "../client/platform-versions.ts";
 import type { DataPlaneSign } from "../objects/decode-data-plane.ts";
+import { AmbientMode } from "./ambient-mode.ts";
 import type { Informers } from "./informers.ts";
+
+/** Calico has its CRDs in one of two API groups. */
+const CALICO_CRD_NAMES = [
+  "felixconfigurations.crd.projectcalico.org",
+  "felixconfigurations.projectcalico.org",
+];
 
 export interface DataPlaneOptions {
   /** The setting `dataPlane`. Default: `auto`. */
   readonly dataPlane?: DataPlane | "auto";
+  readonly clock: Clock;
 }
 
 /**
  * Recognises this cluster's data plane from Nodes and CRDs, which no user of a namespace can write. kube-router is never
  * recognised: its service proxy leaves no trace in the API, and its other parts often run beside kube-proxy.
  */
-export class LocalDataPlane {
+export class LocalDataPlane implements Disposable {
   readonly #informers: Informers;
   readonly #setting: DataPlane | "auto";
   /** The number of Nodes with each sign. */
   readonly #signs = new Counts<DataPlaneSign>();
+  readonly #ambient: AmbientMode;
+  readonly #ambientHandlers: (() => void)[] = [];
 
-  constructor(informers: Informers, { dataPlane = "auto" }: DataPlaneOptions) {
+  constructor(informers: Informers, { dataPlane = "auto", clock }: DataPlaneOptions) {
     this.#informers = informers;
     this.#setting = dataPlane;
     informers.nodes.onChange((_name, next, previous) => {
       this.#signs.replace(previous?.dataPlaneSigns, next?.dataPlaneSigns);
     });
+    this.#ambient = new AmbientMode(informers, clock, () => {
+      for (const handler of this.#ambientHandlers) handler();
+    });
   }
 
   get name(): DataPlane {
-    return this.status.name;
+    return this.#recognise().name;
+  }
+
+  /** Whether Istio's ztunnel replaces the data plane for some clients. */
+  get isAmbient(): boolean {
+    return this.#ambient.isOn;
+  }
+
+  /**
+   * Whether a UDP flow may stay on an endpoint for as long as a slice lists it. Calico does that only with eBPF, which its CRDs
+   * do not show. The slices for it work in the same way with kube-proxy.
+   */
+  get keepsUdpFlows(): boolean {
+    const hasCalico = CALICO_CRD_NAMES.some((name) => this.#informers.crds.get(name) !== undefined);
+    return this.name === "cilium" || (hasCalico && this.#setting !== "kube-proxy");
   }
 
   get status(): DataPlaneStatus {
+    return { ...this.#recognise(), ...(this.isAmbient && { ambient: true }) };
+  }
+
+  [Symbol.dispose](): void {
+    this.#ambient[Symbol.dispose]();
+  }
+
+  #recognise(): DataPlaneStatus {
     if (this.#setting !== "auto") return { name: this.#setting, basis: "configured" };
     const hasOvn = this.#signs.has("ovn");
     if (hasOvn !== this.#hasCilium)
@@ -42,16 +78,17 @@ export class LocalDataPlane {
     return { name: "kube-proxy", basis: isKnown ? "recognised" : "assumed" };
   }
 
-  /** Calls the handler whenever {@link name} changes. */
+  /** Calls the handler whenever {@link name}, {@link keepsUdpFlows} or {@link isAmbient} changes. */
   onChange(handler: () => void): void {
-    let { name } = this;
+    let { name, keepsUdpFlows } = this;
     const compare = () => {
-      if (name === this.name) return;
-      name = this.name;
+      if (name === this.name && keepsUdpFlows === this.keepsUdpFlows) return;
+      ({ name, keepsUdpFlows } = this);
       handler();
     };
     this.#informers.nodes.onChange(compare);
     this.#informers.crds.onChange(compare);
+    this.#ambientHandlers.push(handler);
   }
 
   /** @param isProxyPortOpen whether a node accepts connections at the health port of kube-proxy; undefined if that is unknown */

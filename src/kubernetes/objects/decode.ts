@@ -12,6 +12,7 @@ import {
   EXTERNAL_ADDRESSES_ANNOTATION,
   EXTERNAL_PORTS_ANNOTATION,
   HANDSHAKES_ANNOTATION,
+  ISTIO_MODE_LABEL,
   OVN_PRIMARY_NETWORK_LABEL,
   SERVICE_NAME_LABEL,
   SLICE_MANAGED_BY,
@@ -76,6 +77,7 @@ import type {
   ServiceExportObject,
   ServiceImportObject,
   ServiceObject,
+  TargetPorts,
 } from "./types.ts";
 
 /** Which EndpointSlices keep their endpoints when decoded: `all`, or only those that Causeway does not write (`foreign`). */
@@ -106,7 +108,12 @@ export function decodeService(raw: unknown, intern: StringInterner): ServiceObje
     ...optional("trafficDistribution", internOrNone(spec.trafficDistribution, intern)),
     ...(isManaged ? { spec } : optional("target", readTarget(spec, intern))),
     ...(isManaged ? {} : optional("exposure", readServiceExposure(spec, fields(raw).status))),
-    ...(attach && { attach, ...optional("podBalancer", readPodBalancer(annotations)) }),
+    ...(attach && {
+      attach,
+      targetPorts: readTargetPorts(spec, intern),
+      publishesNotReady: spec.publishNotReadyAddresses === true,
+      ...optional("podBalancer", readPodBalancer(annotations)),
+    }),
     // An invalid request has a problem of its own.
     ...(attach?.kind !== "invalid" && readIgnored("Service", raw)),
   };
@@ -121,13 +128,17 @@ function readIgnored(kind: AnnotatedKind, raw: unknown): Annotated {
 function readTarget(spec: JsonObject, intern: StringInterner): LocalTarget | undefined {
   const selector = internMap(stringMap(spec.selector), intern);
   if (Object.keys(selector).length === 0) return undefined;
+  const publishNotReadyAddresses = spec.publishNotReadyAddresses === true;
+  return { selector, publishNotReadyAddresses, ports: readTargetPorts(spec, intern) };
+}
+
+function readTargetPorts(spec: JsonObject, intern: StringInterner): TargetPorts {
   const ports = items(spec.ports).map((item) => {
     const port = fields(item);
     const target = targetPortOf(port.targetPort) ?? integer(port.port, 1, 65_535) ?? 0;
     return [intern(portKeyOf(port)), target] as const;
   });
-  const publishNotReadyAddresses = spec.publishNotReadyAddresses === true;
-  return { selector, publishNotReadyAddresses, ports: Object.fromEntries(ports) };
+  return Object.fromEntries(ports);
 }
 
 function targetPortOf(value: JsonValue | undefined): number | string | undefined {
@@ -236,7 +247,7 @@ export function decodeServiceImport(raw: unknown, intern: StringInterner): Servi
 }
 
 export function decodeNamespace(raw: unknown, intern: StringInterner): NamespaceObject | undefined {
-  const meta = decodeMeta(raw, intern, [OVN_PRIMARY_NETWORK_LABEL]);
+  const meta = decodeMeta(raw, intern, [OVN_PRIMARY_NETWORK_LABEL, ISTIO_MODE_LABEL]);
   if (meta === undefined) return undefined;
   const annotations = fields(fields(fields(raw).metadata).annotations);
   return {

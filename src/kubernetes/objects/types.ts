@@ -58,6 +58,8 @@ export interface ServicePort {
   readonly appProtocol?: string;
 }
 
+export type TargetPorts = LocalTarget["ports"];
+
 export interface ServiceObject extends Annotated {
   readonly meta: ObjectMeta;
   /** Whether this is the derived Service of an import: label `causeway.dev/managed-by`. */
@@ -81,6 +83,10 @@ export interface ServiceObject extends Annotated {
   readonly attach?: AttachRequest | InvalidAttachRequest;
   /** Only on Services with `attach`. */
   readonly podBalancer?: PodBalancer;
+  /** Only on Services with `attach`, even without a selector. */
+  readonly targetPorts?: TargetPorts;
+  /** `publishNotReadyAddresses`. Only on Services with `attach`, even without a selector. */
+  readonly publishesNotReady?: boolean;
   /** Only on derived Services: the whole spec, to compare it with the desired one. */
   readonly spec?: JsonObject;
 }

@@ -28,6 +28,13 @@ const UNAVAILABLE = {
   forbidden: "The daemon may not list this kind; apply deploy/with/istio/rbac.yaml",
 } as const;
 
+const AMBIENT_WARNING: ClusterWarning = {
+  reason: "ServiceEntriesInAmbient",
+  object: "istio.serviceEntries",
+  message:
+    "In Istio's ambient mode, a ServiceEntry and a derived Service compete for each ClusterSet IP, so connections can fail: stop writing ServiceEntries and delete them, see deploy/with/istio/README.md. Sidecars then lose mutual TLS to imports",
+};
+
 /**
  * Writes an Istio ServiceEntry for each import with a ClusterSet IP, because sidecars ignore imported EndpointSlices. The
  * controller starts its own informer, so that the daemon sends no request for this kind unless the controller is enabled.
@@ -74,6 +81,10 @@ export class ServiceEntryController {
   }
 
   warnings(): readonly ClusterWarning[] {
+    return [...(this.#context.local.dataPlane.isAmbient ? [AMBIENT_WARNING] : []), ...this.#listUnwritten()];
+  }
+
+  #listUnwritten(): readonly ClusterWarning[] {
     const reason = "ServiceEntryNotWritten";
     const { state } = this.#entries;
     if (state === "absent" || state === "forbidden")

@@ -21,6 +21,7 @@ import { type ImportError, nameConflict } from "./import-errors.ts";
 import { readLocalSlices, removeBuiltInSlices } from "./local-slices.ts";
 import { planImportSlices } from "./plan-import-slices.ts";
 import type { ImportRun } from "./service-import-writer.ts";
+import { possibleStates, type ServiceView } from "./service-view.ts";
 
 /** The owner of the EndpointSlices: the derived Service, which holds the ClusterSet IP, or a headless ServiceImport. */
 export interface SliceParent {
@@ -77,13 +78,15 @@ export class ImportSlices {
     this.finalWrites.forget(observed);
     const view = this.#derived.viewOf(service);
     const local = readLocalSlices(this.#context, service, view);
-    const dataPlane = this.#context.local.dataPlane.name;
+    const { name: dataPlane, isAmbient, keepsUdpFlows } = this.#context.local.dataPlane;
     const wanted = planImportSlices({ imported, view, target, observed, local, dataPlane });
     const { leftBehind, renamedPorts } = wanted;
     const present = this.#returning.leaveOut(imported, wanted.plans, currentSlices(service, this.#slices));
     const plans = this.#relabelled.addEmptySlices(imported, present, observed);
     const isFinal = wanted.isFinal && plans.every((plan, at) => plan === wanted.plans[at]);
-    const planned = { ports, plans, leftBehind, dataPlane, isFinal };
+    const hidesNotReady =
+      isAmbient && imported.type !== "Headless" && this.#mayPublishNotReady(service, view);
+    const planned = { ports, plans, leftBehind, isFinal, hidesNotReady, dropsIdleUdpPorts: keepsUdpFlows };
     const written = await writeSlices(service, planned, parent.owner, this.#slices, outcome, signal);
     const isOwnWritten = imported.clusters.every(
       (each) => !each.own || !written.incomplete.has(each.cluster),
@@ -114,5 +117,13 @@ export class ImportSlices {
     this.#slices.moved.forget(service);
     this.#returning.forget(service);
     this.#relabelled.forget(service);
+  }
+
+  /** The derived Service gets `publishNotReadyAddresses` together with a selector. Its slices must be prepared before that write. */
+  #mayPublishNotReady(service: ServiceName, view: ServiceView): boolean {
+    return (
+      this.#context.informers.services.get(service)?.target?.publishNotReadyAddresses === true ||
+      possibleStates(view).some(({ publishesNotReady }) => publishesNotReady)
+    );
   }
 }

@@ -8,7 +8,11 @@ import {
   type ServiceName,
 } from "../../model/names.ts";
 import { OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
-import { type DesiredService, desiredService } from "../../resolve/outputs/desired-import-and-service.ts";
+import {
+  type DesiredService,
+  desiredService,
+  forAmbientMode,
+} from "../../resolve/outputs/desired-import-and-service.ts";
 import { KeyIndex } from "../../runtime/key-index.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { Pauses } from "../endpoint-slice/endpoint-moves.ts";
@@ -255,7 +259,8 @@ export class ServiceImportController {
     const found = this.#imports.find(service);
     const outcome = this.#createOutcome(service);
     const run: ImportRun = { imported, found, schema, outcome, signal };
-    const wanted = desiredService(imported);
+    const plain = desiredService(imported);
+    const wanted = plain && this.#context.local.dataPlane.isAmbient ? forAmbientMode(plain) : plain;
     const result = await (wanted === undefined
       ? this.#reconcileHeadless(run)
       : this.#reconcileClusterSetIp(run, this.#selector.apply(wanted, imported), priority));

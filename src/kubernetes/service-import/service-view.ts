@@ -29,6 +29,7 @@ export interface ServiceView {
 /** The fields of a Service on which its EndpointSlices depend. */
 export interface ServiceState {
   readonly selector: unknown;
+  readonly publishesNotReady: boolean;
   /** The value of {@link OWN_ENDPOINTS_LABEL}. */
   readonly handover: string | undefined;
   readonly ports: readonly Pick<ServicePort, "name" | "protocol" | "port">[];
@@ -40,7 +41,8 @@ export function possibleStates({ confirmed, inFlight, goal }: ServiceView): read
   if (confirmed === undefined) return coming;
   const { spec, meta, ports } = confirmed;
   const selector = hasSelector(confirmed) ? spec?.selector : undefined;
-  return [{ selector, handover: meta.labels[OWN_ENDPOINTS_LABEL], ports }, ...coming];
+  const publishesNotReady = spec?.publishNotReadyAddresses === true;
+  return [{ selector, publishesNotReady, handover: meta.labels[OWN_ENDPOINTS_LABEL], ports }, ...coming];
 }
 
 /** Whether the Service has a selector, or can still get one. */
@@ -50,5 +52,6 @@ export function maySelect(view: ServiceView): boolean {
 
 function stateAfter(goal: ServiceGoal): ServiceState {
   const { target, labels, ports = [] }: Partial<DesiredService> = goal.kind === "used" ? goal.desired : {};
-  return { selector: target?.selector, handover: labels?.[OWN_ENDPOINTS_LABEL], ports };
+  const publishesNotReady = target?.publishNotReadyAddresses === true;
+  return { selector: target?.selector, publishesNotReady, handover: labels?.[OWN_ENDPOINTS_LABEL], ports };
 }

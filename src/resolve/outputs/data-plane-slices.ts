@@ -72,12 +72,36 @@ function keyOf({ addressType }: SlicePlan, { name }: EndpointPort): string {
   return `${addressType} ${name}`;
 }
 
+/** What the slices of a Service need for data planes that ignore the conditions of endpoints. */
+export interface Workarounds {
+  readonly dropsIdleUdpPorts?: boolean;
+  readonly hidesNotReady?: boolean;
+}
+
+/** Must be the last change of a plan before its write. Returns the same object if nothing changes. */
+export function withWorkarounds(
+  plan: SlicePlan,
+  { dropsIdleUdpPorts, hidesNotReady }: Workarounds,
+): SlicePlan {
+  const visible = hidesNotReady ? withNotReadyHidden(plan) : plan;
+  return dropsIdleUdpPorts ? withoutIdleUdpPorts(visible) : visible;
+}
+
+/** In a Service with `publishNotReadyAddresses`, Istio's ztunnel uses every endpoint that it receives. */
+function withNotReadyHidden(plan: SlicePlan): SlicePlan {
+  if (plan.endpoints.every(({ ready }) => ready)) return plan;
+  return {
+    ...plan,
+    endpoints: plan.endpoints.map((each) => (each.ready ? each : { ...each, isHidden: true })),
+  };
+}
+
 /**
- * Removes the UDP ports of a slice in which no endpoint serves. Cilium keeps a flow on its backend for as long as a slice lists
- * that address and port, whatever its conditions (bpf/lib/lb.h), and a UDP client does not reconnect.
+ * Removes the UDP ports of a slice in which no endpoint serves. Cilium (bpf/lib/lb.h) and Calico's eBPF (felix/bpf/proxy/syncer.go)
+ * keep a flow on its backend for as long as a slice lists that address and port, and a UDP client does not reconnect.
  */
-export function withoutIdleUdpPorts(plan: SlicePlan, dataPlane: DataPlane | undefined): SlicePlan {
-  if (dataPlane !== "cilium" || HEADLESS_LABEL in plan.labels) return plan;
+function withoutIdleUdpPorts(plan: SlicePlan): SlicePlan {
+  if (HEADLESS_LABEL in plan.labels) return plan;
   const ports = plan.ports.filter(({ protocol }) => protocol !== "UDP");
   if (ports.length === plan.ports.length || plan.endpoints.some(({ ready, serving }) => ready || serving))
     return plan;

@@ -66,6 +66,18 @@ export interface DesiredService {
   readonly trafficDistribution?: string;
   /** If present, the Service has a selector, and Kubernetes writes the EndpointSlices of this cluster's own endpoints. */
   readonly target?: LocalTarget;
+  /** Whether `targetPort` is a name even without a selector. */
+  readonly hasNamedTargets?: true;
+}
+
+/**
+ * Adapts a derived Service to Istio's ambient mode. With a numeric `targetPort`, ztunnel also uses endpoints that lack the port.
+ * The TCP ports come last, because istiod keeps only the last port with each number (ambient/services.go), and ztunnel would find
+ * no endpoint for a TCP port that a UDP port follows.
+ */
+export function forAmbientMode(desired: DesiredService): DesiredService {
+  const ports = desired.ports.toSorted((a, b) => Number(a.protocol === "TCP") - Number(b.protocol === "TCP"));
+  return { ...desired, ports, hasNamedTargets: true };
 }
 
 /** Builds the ServiceImport. While a ClusterSetIP import has no `ips`, `ipFamilies` is empty too: clients match them by index. */

@@ -141,6 +141,41 @@ test("the slice of a last resort has no UDP port on Cilium, and gets it back aft
   assert.deepEqual(new Set(portsOfWest()), new Set(["http", "dns"]));
 });
 
+for (const [dataPlane, basis, expected] of [
+  ["auto", "assumed", ["http"]],
+  ["kube-proxy", "configured", ["dns", "http"]],
+] as const)
+  test(`a last resort keeps the ports ${expected.join(" and ")} when Calico appears, with dataPlane: ${dataPlane}`, async () => {
+    await using world = await withReserve(dataPlane);
+    const ports = [HTTP, DNS];
+    const portsOfWest = () =>
+      world
+        .slicesFrom(WEST)
+        .flatMap((slice) => items(slice.ports).map((port) => text(fields(port).name)))
+        .sort();
+    world.setExport(makeState(WEST, { ports }, [makeEndpoint(SAME_PORT, { ports })]));
+    world.setExport(makeState(NORTH, { ports }, [makeEndpoint(OTHER_PORT, { ports })]));
+    world.setPeerState(WEST, "unreachable");
+    await world.settle(60_000);
+    assert.deepEqual(portsOfWest(), ["dns", "http"]);
+    world.api.put(CRDS, { metadata: { name: "felixconfigurations.crd.projectcalico.org" } });
+    await world.settle();
+    assert.deepEqual(portsOfWest(), expected);
+    assert.deepEqual(world.kubernetes.local.dataPlane.status, { name: "kube-proxy", basis });
+  });
+
+test("a Service without a selector stays attached on OVN-Kubernetes, with a warning of publishNotReadyAddresses", async () => {
+  await using world = await withReserve("ovn-kubernetes");
+  world.api.put("services", {
+    metadata: { namespace: "shop", name: "basket", annotations: { "causeway.dev/attach": "cart" } },
+    spec: { ports: [{ ...HTTP }], publishNotReadyAddresses: true },
+  });
+  await world.settle();
+  const warning = world.kubernetes.warnings().find(({ object }) => object === "Service shop/basket");
+  assert.equal(warning?.reason, "PartlyAttached");
+  assert.match(warning.message, /OVN-Kubernetes also uses reserves/);
+});
+
 test("an endpoint with hints always has a zone, which a restart does not take for its own", async () => {
   await using world = await World.begun((api) => {
     api.put("nodes", { metadata: { name: "east-1", labels: { "topology.kubernetes.io/zone": "eu-a" } } });

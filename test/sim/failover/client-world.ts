@@ -1,4 +1,3 @@
-import type { DataPlane } from "../../../src/model/data-plane.ts";
 import { DEFAULT_RULES, type FailoverRules, type TierRule } from "../../../src/model/failover.ts";
 import type { ClusterId, ServiceName } from "../../../src/model/names.ts";
 import type { Endpoint, Port } from "../../../src/model/record.ts";
@@ -14,6 +13,7 @@ import { pick, seededRandom } from "../world/random.ts";
 import { ipv6Twin } from "./cluster.ts";
 import { NODES, nodeOf } from "./dead-nodes.ts";
 import { SERVICE_ENTRIES } from "./judge/clients.ts";
+import type { SimulatedPlane } from "./judge/data-planes.ts";
 import { checkClients } from "./judge-scene.ts";
 import { checkPorts } from "./port-reports.ts";
 import { CART, CLUSTERS, DB, EAST, OTHERS, Scene, SECOND_MS, SERVICES } from "./scene.ts";
@@ -48,7 +48,7 @@ export class ClientWorld implements AsyncDisposable {
   readonly #setups = new Map<string, Setup>();
   #stepCount = 0;
 
-  constructor(seed: string, dataPlane?: DataPlane) {
+  constructor(seed: string, dataPlane?: SimulatedPlane) {
     this.#random = seededRandom(seed);
     this.#pauseRandom = seededRandom(`${seed} pause`);
     for (const service of SERVICES) this.#chooseSetups(service);
@@ -74,7 +74,7 @@ export class ClientWorld implements AsyncDisposable {
     const attach = { [ATTACH_ANNOTATION]: "cart" };
     // A load balancer that could pass traffic on to another network prevents the attachment.
     east.annotate("cart", attach, { externalTrafficPolicy: "Local" });
-    east.annotate("basket", attach);
+    east.annotate("basket", attach, { publishNotReadyAddresses: this.#scene.hasZtunnel });
     east.annotate("cart-west", { ...attach, [ATTACH_CLUSTERS_ANNOTATION]: WEST });
     east.annotate(
       "cart-east",

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import type { DataPlane } from "../../../src/model/data-plane.ts";
+import type { SimulatedPlane } from "./judge/data-planes.ts";
 import { playFailover, playWrites, WORLDS, type WorldName } from "./play.ts";
 
-/** One seed for each data plane. Odd seeds interrupt long work: see play.ts. The weekly job plays 2,000 others. */
+/** One seed for each value of `dataPlane`. Odd seeds interrupt long work: see play.ts. The weekly job plays 2,000 others. */
 const SEEDS = [1, 2, 4, 7];
 /** More seeds for the worlds `paths` and `probes`, in which a seed has only two outages. */
 const OUTAGE_SEEDS = [0, 3, 5, 6, 8, 9, 10, 11, 12, 13, 14, 15];
@@ -30,7 +30,7 @@ const CLIENT_REGRESSIONS = {
   530863: "weights leave the only failed pod out of the answers for a headless name",
 };
 
-async function playWritesAndClients(seed: number, dataPlane?: DataPlane): Promise<void> {
+async function playWritesAndClients(seed: number, dataPlane?: SimulatedPlane): Promise<void> {
   for (const world of ["writes", "clients"] as const) await playFailover(seed, world, dataPlane);
 }
 
@@ -50,10 +50,12 @@ for (const [seed, situation] of Object.entries(CLIENT_REGRESSIONS)) {
 }
 
 test("a restart moves no traffic of a tier that has grown while it spills", () =>
-  playFailover(1_000_150, "writes"));
+  playFailover(1_000_150, "writes", "kube-router"));
 
 test("a restored cluster learns the primary from a member that was rebuilt with a copy of its annotation", () =>
   playFailover(2_000_269, "terms"));
+
+test("failover keeps its rules for the clients of ztunnel", () => playWritesAndClients(8, "ztunnel"));
 
 test("UDP flows leave a dead cluster on Cilium", () => playWritesAndClients(8, "cilium"));
 
@@ -74,12 +76,13 @@ test("a successful probe keeps no traffic in a cluster whose path breaks after i
   playFailover(510504, "probes"));
 
 test("failover keeps its rules if a return is interrupted while more pods start than the cluster had", () =>
-  playFailover(30493, "writes"));
+  playFailover(30493, "writes", "ovn-kubernetes"));
 
-test("failover keeps its rules if a drain ends just after a restart", () => playFailover(420063, "writes"));
+test("failover keeps its rules if a drain ends just after a restart", () =>
+  playFailover(420063, "writes", "kube-router"));
 
 test("the judge expects no SRV record for a port that the last working cluster does not export", () =>
-  playWritesAndClients(430713));
+  playWritesAndClients(430713, "kube-proxy"));
 
 test("the health check spreads no overload", () => playFailover(102, "load"));
 

@@ -47,6 +47,7 @@ export function truthOf(scene: Scene, service: ServiceName): Truth {
     isHeadless: scene.exportOf(service, EAST)?.record.type === "Headless",
     self: placeOf(EAST),
     dataPlane: scene.dataPlane,
+    hasZtunnel: scene.hasZtunnel,
     rules: scene.rules,
     isPaused: scene.isPaused,
     isAlone: scene.isAlone,

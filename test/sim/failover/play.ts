@@ -1,4 +1,3 @@
-import { DATA_PLANES, type DataPlane } from "../../../src/model/data-plane.ts";
 import { messageOf } from "../../../src/model/errors.ts";
 import { TURN_BUDGET_MS } from "../../../src/runtime/event-loop.ts";
 import { seededRandom } from "../world/random.ts";
@@ -6,6 +5,7 @@ import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
 import { DAY_STEPS, DayWorld } from "./day/day-world.ts";
 import { QUIET_STEPS, QuietWorld } from "./day/quiet-world.ts";
 import { playIsolation } from "./isolation/isolation-world.ts";
+import { SIMULATED_PLANES, type SimulatedPlane } from "./judge/data-planes.ts";
 import { checkLaws } from "./laws/laws.ts";
 import { compareLosses } from "./load-world.ts";
 import { NAME_STEPS, NamesWorld } from "./names-world.ts";
@@ -43,7 +43,7 @@ export const WORLDS = {
   laws: async (seed) => void (await checkLaws(seed)),
   isolation: playIsolation,
   networks: playTwoNetworks,
-} satisfies Record<string, (seed: number, dataPlane: DataPlane) => Promise<void>>;
+} satisfies Record<string, (seed: number, dataPlane: SimulatedPlane) => Promise<void>>;
 export type WorldName = keyof typeof WORLDS;
 
 /** @throws Error with the world, the seed and the last steps if a rule is broken */
@@ -71,8 +71,8 @@ export async function playWrites(seed: number, hasTroubles: boolean): Promise<vo
 }
 
 /** Each data plane gets even and odd seeds: see {@link replaceRealTime}. */
-function dataPlaneOf(seed: number): DataPlane {
-  return DATA_PLANES[Math.floor(seed / 2) % DATA_PLANES.length]!;
+function dataPlaneOf(seed: number): SimulatedPlane {
+  return SIMULATED_PLANES[Math.floor(seed / 2) % SIMULATED_PLANES.length]!;
 }
 
 /**

@@ -11,7 +11,7 @@ import {
 } from "../../../src/model/names.ts";
 import type { Endpoint, ServiceExportState } from "../../../src/model/record.ts";
 import type { Random } from "../../../src/runtime/random.ts";
-import { memberView } from "../../kubernetes/world.ts";
+import { AMBIENT_NAMESPACE, memberView } from "../../kubernetes/world.ts";
 import { HTTP } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { seededRandom } from "../world/random.ts";
@@ -20,6 +20,7 @@ import { SimulatedDaemon } from "./daemon.ts";
 import { withDownNodes } from "./dead-nodes.ts";
 import { logOf, memberRecord } from "./gossip.ts";
 import type { Outputs } from "./judge/clients.ts";
+import type { SimulatedPlane } from "./judge/data-planes.ts";
 import type { Place } from "./judge/truth.ts";
 import { OutputReader } from "./outputs.ts";
 import { NOT_PROBED, type ProbeResults, scriptChecks } from "./scripted-checks.ts";
@@ -59,7 +60,7 @@ export function placeOf(cluster: ClusterId): Place {
 
 interface SceneOptions {
   readonly hasIstio?: boolean;
-  readonly dataPlane?: DataPlane | undefined;
+  readonly dataPlane?: SimulatedPlane | undefined;
 }
 
 /**
@@ -70,6 +71,7 @@ export class Scene implements AsyncDisposable {
   readonly clock = new VirtualClock();
   readonly cluster: FailoverCluster;
   readonly dataPlane: DataPlane;
+  readonly hasZtunnel: boolean;
   /** The client that the next daemon gets. */
   client: KubeClient;
   /** Description of each step, for error messages. */
@@ -111,12 +113,15 @@ export class Scene implements AsyncDisposable {
 
   /** @param ports the ports of the Services in east */
   constructor(seed: string, ports: readonly PodPort[], options: SceneOptions = {}) {
-    this.dataPlane = options.dataPlane ?? "kube-proxy";
+    const { dataPlane = "kube-proxy" } = options;
+    this.hasZtunnel = dataPlane === "ztunnel";
+    this.dataPlane = dataPlane === "ztunnel" ? "kube-proxy" : dataPlane;
     this.#hasIstio = options.hasIstio ?? false;
     this.#daemonRandom = seededRandom(`${seed} daemon`);
     this.cluster = new FailoverCluster(this.clock, ports);
     this.client = this.cluster.client;
     this.cluster.setMember(EAST, {});
+    if (this.hasZtunnel) this.cluster.api.put("namespaces", AMBIENT_NAMESPACE);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,9 +1,9 @@
-import type { DataPlane } from "../../../src/model/data-plane.ts";
 import type { Random } from "../../../src/runtime/random.ts";
 import { HTTP } from "../../resolve/builders.ts";
 import { pick, seededRandom } from "../world/random.ts";
 import { AttachedServices } from "./attached.ts";
 import { RandomChanges } from "./changes.ts";
+import type { SimulatedPlane } from "./judge/data-planes.ts";
 import { checkClients } from "./judge-scene.ts";
 import { OtherControllers } from "./other-controllers.ts";
 import { RuleChecker } from "./rule-checker.ts";
@@ -23,7 +23,7 @@ export class FailoverWorld implements AsyncDisposable {
   readonly #others: OtherControllers;
 
   /** @param troubleRatio the chance of each: a hanging webhook, finalizers, and defaults from admission */
-  constructor(seed: string, dataPlane?: DataPlane, troubleRatio = 0.3) {
+  constructor(seed: string, dataPlane?: SimulatedPlane, troubleRatio = 0.3) {
     this.#random = seededRandom(seed);
     this.#scene = new Scene(seed, POD_PORTS, { dataPlane });
     const attached = new AttachedServices(

@@ -7,6 +7,7 @@ import { addressesIn, decode } from "../../../dns/decode.ts";
 import { query } from "../../../dns/wire.ts";
 import { type Backend, MODELS } from "./data-planes.ts";
 import type { Export, Truth } from "./truth.ts";
+import { chooseAsZtunnel } from "./ztunnel.ts";
 
 const OUTSIDE_ZONE = "global.example.com";
 export const SERVICE_ENTRIES = "serviceentries.networking.istio.io";
@@ -140,12 +141,13 @@ function byAttachedServices({ truth, outputs, port, families }: Request): readon
 
 /** Reads the slices of a Service as the data plane does, and as an ingress controller does, which uses only ready endpoints. */
 function byDataPlanes(
-  { dataPlane = "kube-proxy" }: Truth,
+  truth: Truth,
   outputs: Outputs,
   service: JsonObject,
   port: Port,
   family: IpFamily,
 ): readonly Omit<Client, "kind">[] {
+  const { dataPlane = "kube-proxy" } = truth;
   const portName = findPort(service, port)?.name;
   const listed = outputs.objectsOf("endpointslices.discovery.k8s.io").flatMap((slice) => {
     const { namespace, labels } = fields(slice.metadata);
@@ -182,7 +184,36 @@ function byDataPlanes(
     ...(ready.length > 0
       ? []
       : [{ ...common, detail: `${family}, only ready endpoints`, destinations: ready }]),
+    ...(truth.hasZtunnel && port.protocol === "TCP"
+      ? [
+          {
+            ...common,
+            detail: `${family}, ztunnel`,
+            destinations: byZtunnel(truth, outputs, service, port, family),
+          },
+        ]
+      : []),
   ];
+}
+
+/** Endpoints without the port are excused if a warning tells the user to change the `targetPort`. */
+function byZtunnel(
+  truth: Truth,
+  outputs: Outputs,
+  service: JsonObject,
+  { port }: Port,
+  family: IpFamily,
+): readonly Destination[] {
+  const isAttached = "causeway.dev/attach" in fields(fields(service.metadata).annotations);
+  const isWarned = outputs.problems.some(
+    ({ code, object, message }) =>
+      code === "NumericTargetPort" &&
+      object === (isAttached ? `Service ${keyOf(service)}` : truth.service) &&
+      new RegExp(`\\b${port}\\b`).test(message),
+  );
+  return chooseAsZtunnel(service, outputs.objectsOf("endpointslices.discovery.k8s.io"), port).filter(
+    ({ address, lacksPort }) => familyOf(address) === family && !(lacksPort && isWarned),
+  );
 }
 
 function byHeadlessName({ outputs, port, host }: Request): readonly Client[] {

@@ -1,4 +1,8 @@
-import type { DataPlane } from "../../../../src/model/data-plane.ts";
+import { DATA_PLANES, type DataPlane } from "../../../../src/model/data-plane.ts";
+
+/** ztunnel serves the clients in Istio's ambient mode, and kube-proxy the others: see ztunnel.ts. */
+export const SIMULATED_PLANES = [...DATA_PLANES, "ztunnel"] as const;
+export type SimulatedPlane = (typeof SIMULATED_PLANES)[number];
 
 /** An endpoint in a slice, for one port and IP family of a Service. */
 export interface Backend {

@@ -79,6 +79,8 @@ export interface Truth {
   readonly self: Place;
   /** The data plane of that cluster. Default: kube-proxy. */
   readonly dataPlane?: DataPlane;
+  /** Whether some clients are in Istio's ambient mode. */
+  readonly hasZtunnel?: boolean;
   /** Rules of the FailoverPolicy, if there is one. */
   readonly rules?: FailoverRules | undefined;
   /** Whether the checks of this cluster are paused. */

@@ -1,9 +1,9 @@
-import type { DataPlane } from "../../../../src/model/data-plane.ts";
 import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
 import type { ImportedService } from "../../../../src/model/imported-service.ts";
 import type { TermClaim } from "../../../../src/model/term.ts";
 import { fields, items, text } from "../../../../src/text/json.ts";
 import { HTTP, makeEndpoint, makeState, WEST } from "../../../resolve/builders.ts";
+import type { SimulatedPlane } from "../judge/data-planes.ts";
 import { CART, EAST, Scene, SETTLE_MS } from "../scene.ts";
 import { SlowApi } from "./slow-api.ts";
 
@@ -16,7 +16,7 @@ export class SlowScene extends Scene {
   #claim: TermClaim | undefined;
   #generation = 0;
 
-  constructor(seed: string, dataPlane?: DataPlane) {
+  constructor(seed: string, dataPlane?: SimulatedPlane) {
     super(seed, [{ ...HTTP, targetPort: 8080 }], { dataPlane });
     this.client = this.api.wrap(this.client);
   }

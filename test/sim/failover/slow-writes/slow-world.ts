@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import type { DataPlane } from "../../../../src/model/data-plane.ts";
 import { OWN_ENDPOINTS_LABEL } from "../../../../src/model/well-known-labels.ts";
 import type { Random } from "../../../../src/runtime/random.ts";
 import { labelsOf } from "../../../kubernetes/world.ts";
 import { pick, seededRandom } from "../../world/random.ts";
 import { chosenIn } from "../data-plane.ts";
+import type { SimulatedPlane } from "../judge/data-planes.ts";
 import { CART, EAST, SECOND_MS } from "../scene.ts";
 import { PROMPT, type WriteFate } from "./slow-api.ts";
 import { SlowScene, WEST_POD } from "./slow-scene.ts";
@@ -28,7 +28,7 @@ export class SlowWorld implements AsyncDisposable {
   /** Since when each rule is broken. */
   readonly #brokenSinceMs = new Map<string, number>();
 
-  constructor(seed: string, dataPlane: DataPlane) {
+  constructor(seed: string, dataPlane: SimulatedPlane) {
     this.#scene = new SlowScene(seed, dataPlane);
     this.#random = seededRandom(seed);
     this.#writeRandom = seededRandom(`${seed} writes`);
