@@ -291,7 +291,7 @@ export class Scene implements AsyncDisposable {
       clock: this.clock,
       random: this.#daemonRandom,
       hasIstio: this.#hasIstio,
-      dataPlane: this.dataPlane,
+      ...(this.dataPlane !== "kube-proxy" && { dataPlane: this.dataPlane }),
     };
     this.daemon = await SimulatedDaemon.start(options, ({ pipeline }) =>
       scriptChecks(pipeline, this.#probeResults),
