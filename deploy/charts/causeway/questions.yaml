@@ -31,6 +31,13 @@ questions:
     type: enum
     options: [LoadBalancer, NodePort, ClusterIP]
     default: LoadBalancer
+  - variable: service.internal
+    label: Internal load balancer
+    description: Without this, most clouds give the Service a public address. It works on AWS, Azure and Google Cloud, between connected networks.
+    group: Network
+    type: boolean
+    default: false
+    show_if: service.type=LoadBalancer
   - variable: gossip.advertise
     label: Addresses of this cluster
     description: Enter host:port, or auto for the address of the load balancer.
