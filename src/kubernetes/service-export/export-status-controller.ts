@@ -164,11 +164,13 @@ export class ExportStatusController {
       ];
     }
     const { conditions } = exported;
-    const { record, endpoints } = decision.state;
+    const { record } = decision.state;
     const imported = this.#imported.next(record.service, conditions);
     const hasSelector = this.#context.informers.services.get(record.service)?.target !== undefined;
     const current =
-      record.withheldEndpoints === undefined ? exportedEndpointsCondition(endpoints, hasSelector) : WITHHELD;
+      record.withheldEndpoints === undefined
+        ? exportedEndpointsCondition(decision.state, hasSelector)
+        : WITHHELD;
     const available = this.#endpoints.next(record.service, current, conditions);
     return [imported, available, this.#primaryOf(exported)].filter((condition) => condition !== undefined);
   }

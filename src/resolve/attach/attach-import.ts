@@ -1,5 +1,5 @@
 import type { AttachedService, AttachmentProblem } from "../../model/attached-service.ts";
-import type { ImportedService } from "../../model/imported-service.ts";
+import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { type ClusterId, nameOf } from "../../model/names.ts";
 import { ATTACH_MODE_ANNOTATION } from "../../model/well-known-labels.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
@@ -8,6 +8,7 @@ import { listGaps } from "./gaps.ts";
 import { selectLocalFirst } from "./local-first.ts";
 import { listAmbiguousPorts, listUnnamedMatches, matchPorts, unmatchedText } from "./match-ports.ts";
 import { makeOffer, type Offer, type Selected } from "./offer.ts";
+import { findOwnExport } from "./own-pods.ts";
 
 export interface Attachment extends Omit<Selected, "view"> {
   /** Undefined if the Service gets no endpoints. */
@@ -48,18 +49,27 @@ export function attachImport(
   };
 }
 
-function whyNotUsable({ attached, imported, emptyView }: Offer): string | undefined {
+function whyNotUsable(offer: Offer): string | undefined {
+  const { attached, imported, emptyView } = offer;
   const name = nameOf(imported.service);
   const listsAllPods = attached.request.mode === "all-pods";
   if (isNodeLocal(imported))
     return `Import ${name} has ${NODE_LOCAL}, so its traffic cannot go to another cluster`;
-  if (listsAllPods && imported.type !== "Headless")
-    return `With ${ATTACH_MODE_ANNOTATION}=all-pods, import ${name} must be headless, but ${imported.clusters[0]!.cluster} exports a Service with a ClusterIP`;
-  // The name of a pod needs no port.
-  if (!listsAllPods && emptyView.ports.length === 0) return unmatchedText(attached.ports, imported);
+  const oldest = listsAllPods && imported.type !== "Headless" ? findOldestUsed(offer) : undefined;
+  if (oldest?.record.type === "ClusterSetIP")
+    return `With ${ATTACH_MODE_ANNOTATION}=all-pods, import ${name} must be headless, but ${oldest.cluster} exports a Service with a ClusterIP`;
+  // An address record needs no port.
+  const needsPort = !listsAllPods && !(attached.isHeadless && attached.ports.length === 0);
+  if (needsPort && emptyView.ports.length === 0) return unmatchedText(attached.ports, imported);
   if (emptyView.ipFamilies.length === 0)
     return `Import ${name} does not have ${attached.ipFamilies.join(" or ")}, which the Service uses`;
   return undefined;
+}
+
+/** An export that the Service excludes can decide the type of the import, but must not take the names of the others away. */
+function findOldestUsed({ attached, imported, others }: Offer): ImportedCluster | undefined {
+  const used = new Set([findOwnExport(attached, imported), ...others].map((each) => each?.cluster));
+  return imported.clusters.find(({ cluster }) => used.has(cluster));
 }
 
 function withoutImport({ request, ownEndpoints }: AttachedService): Attachment {

@@ -26,6 +26,7 @@ import {
   whyNotPrimary,
   whyTakenOut,
 } from "./own-pods.ts";
+import { findUnreadyInUse } from "./unready-pods.ts";
 
 /** The tiers of an attached Service whose own pods have no place in a policy. */
 export const OWN_FIRST: PolicyTier = { index: -1, title: "own cluster" };
@@ -86,7 +87,8 @@ export function selectLocalFirst(offer: Offer): Selected {
     }),
     ...(trafficDistribution !== undefined && { trafficDistribution }),
   };
-  return { view, problems: [...listStayingPods(offer, view, isOwnDemoted), ...listHiddenFailures(offer)] };
+  const problems = [...listStayingPods(offer, view, isOwnDemoted), ...listHiddenFailures(offer)];
+  return { view, problems, unreadyPods: findUnreadyInUse(offer, view) };
 }
 
 /** The own pods in the view of an attached Service, if they have a size of their own. */
@@ -199,7 +201,8 @@ function downPodProblem({ address }: Endpoint): AttachmentProblem {
 /** A Service for a single pod has either a local or a remote one, so `publishNotReadyAddresses` does no harm there. */
 function listHiddenFailures({ attached, own, others }: Offer): readonly AttachmentProblem[] {
   const hasPods = ({ endpoints }: ImportedCluster) => endpoints.some(({ endpoint }) => !endpoint.terminating);
-  if (!(attached.publishesNotReady && own && hasPods(own) && others.some(hasPods))) return [];
+  const hasSelector = attached.targetPorts !== undefined;
+  if (!(attached.publishesNotReady && hasSelector && own && hasPods(own) && others.some(hasPods))) return [];
   const message =
     "The Service has publishNotReadyAddresses, so its local pods keep their traffic when they fail, although other pods could take over: remove that field";
   return [{ reason: "PartlyAttached", message }];

@@ -1,87 +1,28 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClusterId } from "../../../src/model/names.ts";
-import type { Endpoint, ServiceRecord } from "../../../src/model/record.ts";
 import { CILIUM_SCHEMA_LABEL } from "../../../src/model/well-known-labels.ts";
-import type { JsonObject } from "../../../src/text/json.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { readDnsRecords } from "../cluster-dns.ts";
 import { status } from "../memory-api.ts";
-import { CRDS, crd, EXPORTS, MEMBERS, POLICIES, SLICES, selectedPods, World } from "../world.ts";
-
-const ATTACH = { "causeway.dev/attach": "cart" };
-const LOCAL_FIRST = { ...ATTACH, "causeway.dev/attach-mode": "local-first" };
-const ALL_PODS = { ...ATTACH, "causeway.dev/attach-mode": "all-pods" };
-const [OWN, IN_WEST, IN_NORTH] = ["10.1.0.1", "10.2.0.1", "10.3.0.1"];
-const NOT_READY = { ready: false, serving: false };
-/** Long enough for the check of slices, and for the report of a contested name. */
-const REPORTED_MS = 20_000;
-
-function pod(hostname: string, address: string, more: Partial<Endpoint> = {}): Endpoint {
-  return makeEndpoint(address, { hostname, ...more });
-}
-
-/** West has the oldest export. */
-function exportFrom(
-  world: World,
-  cluster: ClusterId,
-  pods: readonly Endpoint[],
-  record: Partial<ServiceRecord> = {},
-): void {
-  world.setExport(
-    makeState(cluster, { type: "Headless", exportedAtMs: cluster === WEST ? 1 : 2, ...record }, pods),
-  );
-}
-
-function setOwnPods(world: World, ...pods: readonly Endpoint[]): void {
-  const endpoints = pods.map(({ address, hostname, ready, serving, terminating }) => ({
-    addresses: [address],
-    conditions: { ready, serving, terminating },
-    ...(hostname && { hostname }),
-  }));
-  world.api.put(SLICES, { ...selectedPods("cart", []), endpoints });
-}
-
-function putService(world: World, annotations: JsonObject, spec: JsonObject = {}, name = "cart"): void {
-  const ports = [{ name: "http", protocol: "TCP", port: 80, targetPort: 8080 }];
-  world.api.put("services", {
-    metadata: { namespace: "shop", name, annotations },
-    spec: { clusterIP: "None", ipFamilies: ["IPv4"], selector: { app: name }, ports, ...spec },
-  });
-}
-
-/** East exports a headless Service with the pod db-0. West has db-1, and north db-2. */
-async function stretched(annotations: JsonObject, spec: JsonObject = {}): Promise<World> {
-  const world = await World.begun((api) => {
-    api.put(CRDS, crd(POLICIES));
-    for (const name of [WEST, NORTH]) api.put(MEMBERS, { metadata: { name } });
-  });
-  exportFrom(world, WEST, [pod("db-1", IN_WEST)]);
-  exportFrom(world, NORTH, [pod("db-2", IN_NORTH)]);
-  putService(world, annotations, spec);
-  setOwnPods(world, pod("db-0", OWN));
-  world.api.put(EXPORTS, { metadata: { namespace: "shop", name: "cart" }, spec: {} });
-  await world.settle();
-  return world;
-}
-
-const ALL_NAMES = [`db-0 ${OWN}`, `db-1 ${IN_WEST}`, `db-2 ${IN_NORTH}`];
-
-/** Waits for the writes, and returns each answered address with its host name. */
-async function recordsOf(world: World, name = "cart"): Promise<readonly string[]> {
-  await world.settle();
-  return readDnsRecords(world.api, name).map(({ hostname, address }) => `${hostname} ${address}`.trim());
-}
-
-async function problemsOf(world: World): Promise<string> {
-  await world.settle(REPORTED_MS);
-  return world.kubernetes
-    .warnings()
-    .map(({ reason, message }) => `${reason}: ${message}`)
-    .join("\n");
-}
-
-const WITH_CLUSTER_IP = { clusterIP: "" };
+import { CRDS, POLICIES, SLICES, selectedPods, type World } from "../world.ts";
+import {
+  ALL_NAMES,
+  ALL_PODS,
+  ATTACH,
+  exportFrom,
+  IN_NORTH,
+  IN_WEST,
+  LOCAL_FIRST,
+  NOT_READY,
+  OWN,
+  pod,
+  problemsOf,
+  putService,
+  recordsOf,
+  setOwnPods,
+  stretched,
+  WITH_CLUSTER_IP,
+} from "./stretched.ts";
 
 for (const [what, annotations, spec, message] of [
   ["a headless Service without a mode", ATTACH, {}, /attach-mode: set local-first .*, or all-pods if/],
@@ -115,6 +56,28 @@ test("all-pods refuses an import with a ClusterSet IP", async () => {
     await problemsOf(world),
     /NotAttached: .* must be headless, but west exports a Service with a ClusterIP/,
   );
+});
+
+test("all-pods ignores the ClusterIP of an export that attach-clusters excludes", async () => {
+  await using world = await stretched({ ...ALL_PODS, "causeway.dev/attach-clusters": "east,north" });
+  exportFrom(world, WEST, [makeEndpoint(IN_WEST)], { type: "ClusterSetIP" });
+  assert.deepEqual(await recordsOf(world), [`db-0 ${OWN}`, `db-2 ${IN_NORTH}`]);
+  assert.doesNotMatch(await problemsOf(world), /Attached/);
+});
+
+test("local-first needs no ports in a headless Service", async () => {
+  await using world = await stretched(LOCAL_FIRST, { ports: [] });
+  const setOwn = (ready: boolean) => {
+    const endpoints = [{ addresses: [OWN], conditions: { ready } }];
+    world.api.put(SLICES, { ...selectedPods("cart", []), ports: [], endpoints });
+  };
+  setOwn(true);
+  exportFrom(world, WEST, [pod("db-1", IN_WEST, { ports: [] })], { ports: [] });
+  assert.deepEqual([await recordsOf(world), await problemsOf(world)], [[OWN], ""]);
+  setOwn(false);
+  assert.deepEqual([await recordsOf(world), await problemsOf(world)], [[IN_WEST, IN_NORTH], ""]);
+  world.setPeerState(NORTH, "unreachable");
+  assert.deepEqual(await recordsOf(world), [IN_WEST]);
 });
 
 test("local-first answers with remote pods only while no local one is ready, and never with their names", async () => {

@@ -275,3 +275,27 @@ test("EndpointsAvailable of a ServiceExport tells missing pods from pods that ar
   await setReady(true);
   assert.match(available(), /^True EndpointsReady/);
 });
+
+test("EndpointsAvailable of a ServiceExport names a port that its EndpointSlice has under another name", async () => {
+  await using east = await Exporter.start();
+  east.world.api.put(SLICES, {
+    metadata: { namespace: "shop", name: "cart-abc", labels: { "kubernetes.io/service-name": "cart" } },
+    addressType: "IPv4",
+    ports: [{ name: "http", protocol: "TCP", port: 80 }],
+    endpoints: [{ addresses: ["10.1.0.1"] }],
+  });
+  await east.pass(35);
+  assert.match(
+    east.condition("cart", "EndpointsAvailable"),
+    /^False PortUnavailable: .* port 80\/TCP \(unnamed\)/,
+  );
+  east.world.api.edit("services", "shop/cart", (service) => {
+    const ports = ["http", "admin"].map((name, at) => ({ name, protocol: "TCP", port: 80 + at }));
+    service.spec = { ...fields(service.spec), ports };
+  });
+  await east.pass(35);
+  assert.match(
+    east.condition("cart", "EndpointsAvailable"),
+    /^True EndpointsReady: .* port 81\/TCP \(admin\)/,
+  );
+});
