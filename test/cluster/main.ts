@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { basename, join, resolve } from "node:path";
 import { LESS_CPU } from "../support/less-cpu.ts";
-import { SelectionError } from "../support/selection.ts";
+import { FAILED, reportFailure, runCommand } from "./command-line.ts";
 import { runConformance } from "./conformance.ts";
 import { HarnessError } from "./errors.ts";
 import { type Clusters, startClusters } from "./harness/clusters.ts";
@@ -23,9 +23,6 @@ import { findPrograms, type Programs } from "./programs/programs.ts";
 import { requireMachine } from "./programs/requirements.ts";
 import { planRuns, runTests } from "./run-tests.ts";
 
-const FAILED = 1;
-const WRONG_USE = 2;
-const INTERRUPTED = 130;
 /** The other test files use the stand-in by default, which starts faster. */
 const REAL_NODE_FILES = /\/((install|kubelet|pools)\/[^/]+|gitops\/(fleet|helm|reinstall)\.bare\.ts)$/;
 
@@ -157,31 +154,5 @@ function useNamed(mode: string | undefined): Use {
   return use;
 }
 
-class Interrupted extends Error {}
-
-function interruptible(): AbortController {
-  const stop = new AbortController();
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-    process.on(signal, () => {
-      if (!stop.signal.aborted) log("Stopping; everything is removed.");
-      stop.abort(new Interrupted(signal));
-    });
-  }
-  return stop;
-}
-
 const [mode, ...argv] = process.argv.slice(2);
-const stop = interruptible();
-try {
-  process.exitCode = await main(useNamed(mode), argv, stop.signal);
-} catch (error) {
-  process.exitCode = reportFailure(stop.signal.aborted ? stop.signal.reason : error);
-}
-
-/** @returns exit status */
-function reportFailure(error: unknown): number {
-  if (error instanceof Interrupted) return INTERRUPTED;
-  if (error instanceof HarnessError || error instanceof SelectionError) log(error.message);
-  else log(error instanceof Error ? `${error.stack}` : String(error));
-  return error instanceof HarnessError && error.isUsageError ? WRONG_USE : FAILED;
-}
+await runCommand((signal) => main(useNamed(mode), argv, signal));

@@ -4,6 +4,7 @@ import type { Authority } from "../../../src/certificates/authority.ts";
 import { waitFor } from "../wait.ts";
 import { API_PORT, type Site } from "./site.ts";
 import { Supervised } from "./supervised.ts";
+import { UPSTREAM_ADDRESS } from "./topology.ts";
 
 /** This timeout is long enough for a machine with two cores on which other clusters start at the same time. */
 const READY_WITHIN_MS = 120_000;
@@ -27,7 +28,7 @@ export async function startControlPlane(
   signal: AbortSignal,
 ): Promise<void> {
   const { parts } = site;
-  parts.use(startEtcd(site));
+  parts.use(site.start(site.programs.etcd, etcdArguments(site, ETCD), { name: "etcd" }));
   const keys = writeServiceAccountKeys(site);
   parts.use(await startApiServer(site, authority, keys));
   await waitFor(
@@ -39,19 +40,16 @@ export async function startControlPlane(
   parts.use(startScheduler(site));
 }
 
-function startEtcd(site: Site): AsyncDisposable {
-  return site.start(
-    site.programs.etcd,
-    [
-      `--data-dir=${join(site.folder, "etcd")}`,
-      "--unsafe-no-fsync",
-      `--listen-client-urls=${ETCD}`,
-      `--advertise-client-urls=${ETCD}`,
-      "--listen-peer-urls=http://127.0.0.1:2380",
-      "--log-level=warn",
-    ],
-    { name: "etcd" },
-  );
+/** @param url at which etcd listens for clients */
+export function etcdArguments(site: Site, url: string): readonly string[] {
+  return [
+    `--data-dir=${join(site.folder, "etcd")}`,
+    "--unsafe-no-fsync",
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
+    "--listen-peer-urls=http://127.0.0.1:2380",
+    "--log-level=warn",
+  ];
 }
 
 interface KeyFiles {
@@ -59,7 +57,7 @@ interface KeyFiles {
   readonly publicKey: string;
 }
 
-function writeServiceAccountKeys(site: Site): KeyFiles {
+export function writeServiceAccountKeys(site: Site): KeyFiles {
   const { privateKey, publicKey } = generateKeyPairSync("rsa", {
     modulusLength: 2048,
     privateKeyEncoding: { type: "pkcs8", format: "pem" },
@@ -71,13 +69,16 @@ function writeServiceAccountKeys(site: Site): KeyFiles {
   };
 }
 
-async function startApiServer(site: Site, authority: Authority, keys: KeyFiles): Promise<AsyncDisposable> {
+/** Returns the arguments that all API servers of a cluster share, and writes the files that they name. */
+export async function apiServerArguments(
+  site: Site,
+  authority: Authority,
+  keys: KeyFiles,
+): Promise<readonly string[]> {
   const certificate = await authority.issueServer({
-    hosts: ["kubernetes.default.svc", "localhost", "127.0.0.1", site.address],
+    hosts: ["kubernetes.default.svc", "localhost", "127.0.0.1", site.address, UPSTREAM_ADDRESS],
   });
-  const args = [
-    `--etcd-servers=${ETCD}`,
-    `--secure-port=${API_PORT}`,
+  return [
     `--advertise-address=${site.address}`,
     `--tls-cert-file=${site.write("api.crt", certificate.certificatePem)}`,
     `--tls-private-key-file=${site.write("api.key", certificate.keyPem)}`,
@@ -90,8 +91,16 @@ async function startApiServer(site: Site, authority: Authority, keys: KeyFiles):
     "--allow-privileged",
     "--kubelet-preferred-address-types=InternalIP",
     `--audit-policy-file=${site.write("audit-policy.json", JSON.stringify(AUDIT_POLICY))}`,
-    `--audit-log-path=${join(site.folder, "audit.log")}`,
     "--audit-log-mode=blocking",
+  ];
+}
+
+async function startApiServer(site: Site, authority: Authority, keys: KeyFiles): Promise<AsyncDisposable> {
+  const args = [
+    ...(await apiServerArguments(site, authority, keys)),
+    `--etcd-servers=${ETCD}`,
+    `--secure-port=${API_PORT}`,
+    `--audit-log-path=${join(site.folder, "audit.log")}`,
   ];
   return new Supervised({
     start: (onUnexpectedExit) =>

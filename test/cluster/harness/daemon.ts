@@ -14,7 +14,7 @@ import { type ClusterPlan, hostPort, type NodePlan } from "./topology.ts";
 
 export const DAEMON_DNS_PORT = 1053;
 export const DAEMON_HTTP_PORT = 8300;
-const GOSSIP_PORT = 7300;
+export const GOSSIP_PORT = 7300;
 const CLUSTERSET = "test";
 const TRUST_DOMAIN = "causeway.dev";
 const MAIN = fileURLToPath(new URL("../../../src/main.ts", import.meta.url));
@@ -97,7 +97,7 @@ async function startReplica(
           name: "daemon",
           node,
           stopSignal: "SIGTERM",
-          environment: environment(site),
+          environment: daemonEnvironment(site),
           onUnexpectedExit,
         }),
       pidFile: pidFile(site, node),
@@ -165,29 +165,40 @@ async function sharedSettings(
     "--namespace=causeway-system",
     `--duration=${TOKEN_FOR}`,
   ]);
-  const certificate = await clusterset.issueCluster({
-    trustDomain: TRUST_DOMAIN,
-    clusterset: CLUSTERSET,
-    cluster: plan.id,
-    hosts: nodes.map(({ addresses }) => addresses[0]!),
-  });
   return {
     ...(await nameCluster(site, clusters)),
-    clusterset: CLUSTERSET,
+    ...(await trustSettings(site, nodes, clusterset)),
     kubernetes: {
       kubeconfig: site.write("daemon.kubeconfig", site.kubeconfigFor(token.trim())),
       context: plan.id,
     },
-    tls: {
-      certificateFile: site.write("daemon.crt", certificate.certificatePem),
-      keyFile: site.write("daemon.key", certificate.keyPem),
-    },
-    trust: [{ caFile: site.write("clusterset-ca.crt", clusterset.certificatePem), clusters: ["*"] }],
     lameduckSeconds: 0,
     peers: clusters
       .filter((other) => other !== plan)
       .flatMap((other) => daemonNodes(other, isReplicated))
       .map(({ addresses }) => hostPort(addresses[0]!, GOSSIP_PORT)),
+  };
+}
+
+/** Issues the certificate of the daemons on `nodes`, and returns the settings that make them members of the clusterset. */
+export async function trustSettings(
+  site: Site,
+  nodes: readonly NodePlan[],
+  clusterset: Authority,
+): Promise<object> {
+  const certificate = await clusterset.issueCluster({
+    trustDomain: TRUST_DOMAIN,
+    clusterset: CLUSTERSET,
+    cluster: site.plan.id,
+    hosts: nodes.map(({ addresses }) => addresses[0]!),
+  });
+  return {
+    clusterset: CLUSTERSET,
+    tls: {
+      certificateFile: site.write("daemon.crt", certificate.certificatePem),
+      keyFile: site.write("daemon.key", certificate.keyPem),
+    },
+    trust: [{ caFile: site.write("clusterset-ca.crt", clusterset.certificatePem), clusters: ["*"] }],
   };
 }
 
@@ -222,7 +233,7 @@ async function nameCluster(site: Site, clusters: readonly ClusterPlan[]): Promis
 }
 
 /** Removes the `CAUSEWAY_` variables, so that the daemon reads its settings only from the configuration file. */
-function environment(site: Site): NodeJS.ProcessEnv {
+export function daemonEnvironment(site: Site): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(([name]) => !name.startsWith("CAUSEWAY_"));
   return {
     ...Object.fromEntries(kept),

@@ -16,16 +16,21 @@ export interface AuditEvent {
     readonly namespace?: string;
     readonly name?: string;
   };
+  readonly responseStatus?: { readonly code?: number };
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
-const READS: ReadonlySet<string> = new Set(["get", "list", "watch"]);
+export const READS: ReadonlySet<string> = new Set(["get", "list", "watch"]);
+
+/** Leaves out a last line that the server has not finished. */
+export function readAuditLog(file: string): readonly AuditEvent[] {
+  const lines = readFileSync(file, "utf8").split("\n").slice(0, -1);
+  return lines.map((line) => JSON.parse(line) as AuditEvent);
+}
 
 /** Returns the daemon's requests to its API server. None is missing, because the server logs a request before it responds. */
 export function auditEvents(cluster: TestCluster, sinceMs = 0): readonly AuditEvent[] {
-  const lines = readFileSync(join(cluster.facts.folder, "audit.log"), "utf8").trimEnd().split("\n");
-  return lines
-    .map((line) => JSON.parse(line) as AuditEvent)
+  return readAuditLog(join(cluster.facts.folder, "audit.log"))
     .filter((event) => Date.parse(event.requestReceivedTimestamp) >= sinceMs)
     .filter(({ requestURI }) => !requestURI.includes("dryRun=")); // Tests send these with the daemon's token.
 }

@@ -1,0 +1,176 @@
+import type { ServicePlan } from "../services.ts";
+import type { Answer, View } from "./views.ts";
+
+/** Time within which a wrong result must be corrected after the healing, or reported during a fault. */
+export const DEADLINE_MS = 120_000;
+/** A warning ends with its cause. The correction can take this much longer, because of a hold of up to 30 s. */
+const CATCH_UP_MS = 40_000;
+
+export type Rule = "lost" | "stale" | "unreported" | "exit" | "full lists" | "open files" | "writes at rest";
+
+export interface Violation {
+  readonly rule: Rule;
+  readonly message: string;
+}
+
+/** Where clients find a service: in the objects of a cluster, or in the answers of one of its replicas. */
+export interface Source {
+  readonly cluster: string;
+  readonly replica?: string;
+}
+
+/** A fault in progress. Disposal is its healing. */
+export interface ActiveFault extends Disposable {
+  /**
+   * Declares that a working replica and API server remain, so that the deadline runs while no other fault is active.
+   * @param replica the replica that the fault keeps from being right
+   */
+  mustBeSurvived(replica?: string): void;
+}
+
+interface FaultState {
+  isSurvivable: boolean;
+  excusedReplica?: string | undefined;
+  /** The clusters in which a replica cannot reach the pods of another cluster. */
+  readonly cutClusters: readonly string[];
+  healedMs?: number;
+}
+
+interface Difference {
+  readonly source: Source;
+  readonly sinceMs: number;
+  readonly text: string;
+}
+
+/** Applies the rules for what clients find over time. */
+export class Judge {
+  /** The first violation of each rule by each subject. */
+  readonly violations: Map<string, Violation> = new Map();
+  /** The longest time for which a cluster's objects were wrong about one service. */
+  longestWrongMs = 0;
+  readonly #now: () => number;
+  readonly #onViolation: (violation: Violation) => void;
+  readonly #faults: FaultState[] = [];
+  readonly #differences = new Map<string, Difference>();
+  /** The first right value of each view. */
+  readonly #established = new Map<string, readonly string[]>();
+  /** When a warning last explained why a source is wrong. */
+  readonly #warnedMs = new Map<string, number>();
+  /** When a fault last ended or became survivable. Undefined until {@link start}. */
+  #calmSinceMs: number | undefined;
+
+  constructor(now: () => number, onViolation: (violation: Violation) => void) {
+    this.#now = now;
+    this.#onViolation = onViolation;
+  }
+
+  /** What is wrong at the moment. */
+  get differences(): readonly string[] {
+    return Array.from(this.#differences.values(), ({ text }) => text);
+  }
+
+  /** Ends the set-up, during which no rule applies. */
+  start(): void {
+    this.#calmSinceMs = this.#now();
+  }
+
+  beginFault(cutClusters: readonly string[] = []): ActiveFault {
+    const fault: FaultState = { isSurvivable: false, cutClusters };
+    this.#faults.push(fault);
+    return {
+      mustBeSurvived: (replica) => {
+        fault.isSurvivable = true;
+        fault.excusedReplica = replica;
+        this.#calmSinceMs = this.#now();
+      },
+      [Symbol.dispose]: () => {
+        fault.healedMs = this.#now();
+        this.#calmSinceMs = this.#now();
+      },
+    };
+  }
+
+  observe(source: Source, service: Pick<ServicePlan, "name" | "keeps">, view: View): void {
+    const key = `${nameOf(source)}: ${view.what} of ${service.name}`;
+    const isRight = show(view.found) === show(view.expected);
+    const sinceMs = this.#differences.get(key)?.sinceMs ?? this.#now();
+    const text = `${key}: found ${show(view.found)}, expected ${show(view.expected)}`;
+    if (isRight) this.#differences.delete(key);
+    else this.#differences.set(key, { source, sinceMs, text });
+    if (this.#calmSinceMs === undefined) return;
+
+    if (source.replica === undefined)
+      this.longestWrongMs = Math.max(this.longestWrongMs, this.#now() - sinceMs);
+    const isLate = this.#now() - Math.max(sinceMs, this.#calmSinceMs) > DEADLINE_MS;
+    if (!isRight && isLate && !this.#isExcused(source)) this.report("stale", nameOf(source), text);
+
+    if (service.keeps === "nothing") return;
+    const before = this.#established.get(key);
+    const mayChange =
+      view.isEndpoints && (service.keeps === "some endpoints" || this.#wasCut(source.cluster));
+    if (before === undefined) {
+      if (isRight && view.expected.length > 0) this.#established.set(key, view.expected);
+    } else if (isLost(before, view.found, mayChange))
+      this.report(
+        "lost",
+        `${nameOf(source)} ${service.name}`,
+        `${key}: found ${show(view.found)}, had ${show(before)}`,
+      );
+  }
+
+  /** Returns the differences that have lasted so long that {@link observeWarnings} must be called. */
+  lasting(): readonly Difference[] {
+    return [...this.#differences.values()].filter(
+      ({ sinceMs }) => this.#now() - sinceMs > DEADLINE_MS - CATCH_UP_MS,
+    );
+  }
+
+  /** @param warnings of the source itself and of all leaders, because only an exporter can know that its exports are stale */
+  observeWarnings(difference: Difference, warnings: readonly string[]): void {
+    if (this.#calmSinceMs === undefined) return;
+    const name = nameOf(difference.source);
+    if (warnings.length > 0) this.#warnedMs.set(name, this.#now());
+    else if (
+      this.#now() - (this.#warnedMs.get(name) ?? difference.sinceMs) > CATCH_UP_MS &&
+      this.#now() - difference.sinceMs > DEADLINE_MS
+    )
+      this.report("unreported", name, difference.text);
+  }
+
+  report(rule: Rule, subject: string, message: string): void {
+    const key = `${rule} ${subject}`;
+    if (this.violations.has(key)) return;
+    this.violations.set(key, { rule, message });
+    this.#onViolation({ rule, message });
+  }
+
+  #isExcused({ replica }: Source): boolean {
+    const [fault, ...others] = this.#faults.filter(({ healedMs }) => healedMs === undefined);
+    if (fault === undefined) return false;
+    return (
+      others.length > 0 || !fault.isSurvivable || (replica !== undefined && replica === fault.excusedReplica)
+    );
+  }
+
+  /** Whether the plan has recently cut paths from this cluster, so that a failover is right. */
+  #wasCut(cluster: string): boolean {
+    const nowMs = this.#now();
+    return this.#faults.some(
+      ({ cutClusters, healedMs = nowMs }) => cutClusters.includes(cluster) && nowMs - healedMs <= DEADLINE_MS,
+    );
+  }
+}
+
+function isLost(before: readonly string[], found: Answer, mayChange: boolean): boolean {
+  // Without a response, a client asks the other replica.
+  if (typeof found === "string") return found !== "no response";
+  return mayChange ? found.length === 0 : before.some((value) => !found.includes(value));
+}
+
+function nameOf({ cluster, replica }: Source): string {
+  return replica ?? cluster;
+}
+
+function show(answer: Answer): string {
+  return typeof answer === "string" ? answer : `[${answer.join(" ")}]`;
+}

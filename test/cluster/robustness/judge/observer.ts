@@ -1,0 +1,87 @@
+import { type Cluster, leaderOf } from "../rig/cluster.ts";
+import type { Replica } from "../rig/replica.ts";
+import { NAMESPACE, type ServicePlan } from "../services.ts";
+import { MAX_OPEN_FILES } from "./bounds.ts";
+import type { Judge } from "./judge.ts";
+import { type Clusterset, viewAnswer, viewObjects } from "./views.ts";
+
+/** Shows the judge each state of the clusters' objects, and samples of the replicas' answers. */
+export class Observer {
+  mostOpenFiles = 0;
+  readonly #clusters: readonly Cluster[];
+  readonly #clusterset: Clusterset;
+  readonly #services: readonly ServicePlan[];
+  readonly #judge: Judge;
+
+  /** @param services the workload's own list, which changes during the plan */
+  constructor(clusters: readonly Cluster[], services: readonly ServicePlan[], judge: Judge) {
+    this.#clusters = clusters;
+    this.#clusterset = new Map(clusters.map(({ plan, mirror }) => [plan.id, mirror.objects]));
+    this.#services = services;
+    this.#judge = judge;
+    for (const cluster of clusters) cluster.mirror.onChange = () => this.#readObjects(cluster);
+  }
+
+  /** @returns whether all objects and answers are right */
+  async sample(): Promise<boolean> {
+    const clusters = this.#clusters;
+    await Promise.all(
+      clusters.flatMap(({ plan, replicas }) =>
+        replicas.map((replica) => this.#readReplica(plan.id, replica)),
+      ),
+    );
+    for (const cluster of clusters) this.#readObjects(cluster);
+    if (this.#judge.lasting().length > 0) this.#judgeWarnings(await this.readWarnings());
+    return this.#judge.differences.length === 0 && clusters.every(({ mirror }) => mirror.isCurrent);
+  }
+
+  /** Returns the warnings by replica. `status` fails for a replica that does not respond, so that counts as a warning. */
+  async readWarnings(): Promise<ReadonlyMap<string, readonly string[]>> {
+    const read = async (replica: Replica) => {
+      const warnings = (await replica.isServing()) ? await replica.warnings() : undefined;
+      return [replica.name, warnings ?? ["no response"]] as const;
+    };
+    return new Map(await Promise.all(this.#clusters.flatMap(({ replicas }) => replicas.map(read))));
+  }
+
+  #judgeWarnings(warnings: ReadonlyMap<string, readonly string[]>): void {
+    const leaders = this.#clusters.map((cluster) => leaderOf(cluster).name);
+    for (const difference of this.#judge.lasting()) {
+      const names = leaders.concat(difference.source.replica ?? []);
+      this.#judge.observeWarnings(
+        difference,
+        names.flatMap((name) => warnings.get(name)!),
+      );
+    }
+  }
+
+  #readObjects({ plan }: Cluster): void {
+    for (const service of this.#services) {
+      for (const view of viewObjects(this.#clusterset, plan.id, service.name))
+        this.#judge.observe({ cluster: plan.id }, service, view);
+    }
+  }
+
+  async #readReplica(cluster: string, replica: Replica): Promise<void> {
+    const { name, program, exits } = replica;
+    const pid = program.runningPid;
+    const isServing = await replica.isServing();
+    await Promise.all(
+      this.#services.map(async (service) => {
+        const answer =
+          isServing && (await replica.resolve(`${service.name}.${NAMESPACE}.svc.clusterset.local`));
+        const found = answer && program.runningPid === pid ? answer : "no response";
+        this.#judge.observe(
+          { cluster, replica: name },
+          service,
+          viewAnswer(this.#clusterset, cluster, service.name, found),
+        );
+      }),
+    );
+    for (const text of exits) this.#judge.report("exit", name, text);
+    const files = await replica.countOpenFiles();
+    this.mostOpenFiles = Math.max(this.mostOpenFiles, files);
+    if (files > MAX_OPEN_FILES)
+      this.#judge.report("open files", name, `${name}: ${files}, expected at most ${MAX_OPEN_FILES}`);
+  }
+}
