@@ -71,7 +71,10 @@ export function leaderOf({ replicas, mirror }: Cluster): Replica {
 }
 
 /** Creates an object without kubectl, which needs much more CPU time. @returns its path */
-export async function createObject<T extends KubeObject>(api: ApiClient, object: T): Promise<string> {
+export async function createObject(
+  api: ApiClient,
+  object: KubeObject & { readonly spec?: object },
+): Promise<string> {
   const { apiVersion, kind = "", metadata } = object;
   const group = apiVersion === "v1" ? "/api/v1" : `/apis/${apiVersion}`;
   const scope = metadata.namespace === undefined ? "" : `/namespaces/${metadata.namespace}`;
