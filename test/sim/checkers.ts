@@ -180,11 +180,9 @@ export class Checkers {
     const published = this.#history.get(`${origin} ${root}`);
     assert.ok(published, `${where} has a state that the origin never had`);
     if (published.exported === undefined) return;
-    assert.equal(
-      exportsOf(store, origin),
-      published.exported,
-      `${where} has other exports than the origin had`,
-    );
+    const exported = exportsOf(store, origin);
+    if (exported !== published.exported && exported === "[]" && hasLeft(origin, cluster)) return;
+    assert.equal(exported, published.exported, `${where} has other exports than the origin had`);
     const publishedBefore = before && this.#history.get(`${origin} ${before.head.head.root}`);
     const begunAtMs = this.#begunAtMs.get(`${origin} ${root}`)!;
     if (publishedBefore?.exported !== undefined)
@@ -220,6 +218,11 @@ export class Checkers {
     const limit = MAX_STEPS_PER_SECOND + MAX_STEPS_PER_CLUSTER * this.#clusterCount;
     assert.ok(steps.count < limit, `${cluster.name} is in an endless loop`);
   }
+}
+
+/** The exports of a cluster that has left are hidden. */
+function hasLeft(origin: ClusterId, { core }: SimCluster): boolean {
+  return core!.members().some(({ cluster, verdict }) => cluster === origin && verdict === "left");
 }
 
 function inheritedBy({ inherited }: SimCluster): Map<string, LogState> {

@@ -50,11 +50,12 @@ async function replay(options: SwarmOptions): Promise<number> {
   const { firstSeed: seed, only } = options;
   const programOf = await programsOf(options);
   const { failure, traceHash } = playSeed(seed, options, programOf);
-  const { faults, clusterCount, centres } = scenarioOf(seed, options);
+  const { faults, clusterCount, centres, hubs } = scenarioOf(seed, options);
   const star = centres.length === 0 ? "" : ` in a star around ${centres.join(" and ")}`;
   print(
     `seed ${seed}: ${clusterCount} clusters${star}, ${only?.length ?? faults.length} faults, trace ${traceHash}`,
   );
+  if (hubs) print(`  hubs: ${JSON.stringify(hubs)}`);
   for (const [index, fault] of faults.entries())
     if (only?.includes(index) ?? true) print(`  ${index}: ${JSON.stringify(fault)}`);
   if (failure === undefined) {
@@ -87,12 +88,13 @@ function explain(seed: number, options: SwarmOptions, programOf: ProgramOf): voi
   );
 }
 
-function repeated({ clusterCount, centreCount, kinds, beside }: SwarmOptions): string {
+function repeated({ clusterCount, centreCount, hasBrokenHubs, kinds, beside }: SwarmOptions): string {
   const { kinds: all } = readOptions([])!;
   const clusters = clusterCount === undefined ? "" : ` --clusters ${clusterCount}`;
   const centres = centreCount === undefined ? "" : ` --centres ${centreCount}`;
   const faults = kinds.length === all.length ? "" : ` --faults ${kinds.join(",")}`;
-  return `${clusters}${centres}${faults}${beside.map((folder) => ` --beside ${folder}`).join("")}`;
+  const hubs = hasBrokenHubs ? " --broken-hubs" : "";
+  return `${clusters}${centres}${hubs}${faults}${beside.map((folder) => ` --beside ${folder}`).join("")}`;
 }
 
 function summary({ seedCount, linkDays }: Tally, startMs: number): string {

@@ -7,6 +7,7 @@ export interface SwarmOptions {
   readonly seedCount: number;
   readonly clusterCount?: number;
   readonly centreCount?: number;
+  readonly hasBrokenHubs?: boolean;
   readonly kinds: readonly FaultKind[];
   /** Indexes of the faults in the schedule that are applied. Default: all. */
   readonly only?: readonly number[];
@@ -24,6 +25,7 @@ export const HELP = `Simulates clustersets under a virtual clock, and checks the
   --seeds N          number of seeds to run                            default 200
   --clusters N       clusters per run; more than 6 form an overlay     default 3 to 5, sometimes 2 or 8
   --centres N        1 or 2: each set is a star; 0: none is            default two of eleven seeds are stars
+  --broken-hubs      each set has hubs that are mistyped or leave
   --faults A,B,…     kinds of faults to inject                         default all
   --only 3,7         with --seed: inject only the faults with these indexes, or "none"
   --beside FOLDER    run some clusters with this copy of src, to test that versions are compatible; repeat it for more versions
@@ -48,6 +50,7 @@ export function readOptions(args: readonly string[]): SwarmOptions | undefined {
       seeds: text,
       clusters: text,
       centres: text,
+      "broken-hubs": { type: "boolean" },
       faults: text,
       only: text,
       beside: { ...text, multiple: true },
@@ -64,6 +67,7 @@ export function readOptions(args: readonly string[]): SwarmOptions | undefined {
     seedCount: seed === undefined ? integer("--seeds", values.seeds ?? "200", 1, MAX_SEEDS) : 1,
     ...(clusters !== undefined && { clusterCount: integer("--clusters", clusters, 2, 1_000) }),
     ...(centres !== undefined && { centreCount: integer("--centres", centres, 0, 2) }),
+    ...(values["broken-hubs"] && { hasBrokenHubs: true }),
     kinds: kindsOf(values.faults),
     ...(only !== undefined && { only: indexes(only) }),
     beside,

@@ -2,6 +2,13 @@ import type { GossipLimits } from "../../src/gossip/context/limits.ts";
 import { randomSample } from "../../src/gossip/overlay/random-sample.ts";
 import type { Random } from "../../src/runtime/random.ts";
 import { assertAgreement, assertFailuresDetected, assertNoRootMismatch, assertQuiet } from "./agreement.ts";
+import {
+  assertChangesSpread,
+  type BrokenHubs,
+  planHubs,
+  scheduleLeave,
+  uninstallFormerHub,
+} from "./broken-hubs.ts";
 import { checkDetection } from "./detection-rules.ts";
 import { FAULT_KINDS, type Fault, type FaultKind, scheduleFaults } from "./faults/faults.ts";
 import { clusterNames, Simulation, SMALL_OVERLAY, secondOf } from "./simulation.ts";
@@ -20,6 +27,7 @@ export interface Scenario {
   readonly replicated: readonly string[];
   /** Empty unless the set is a star. */
   readonly centres: readonly string[];
+  readonly hubs?: BrokenHubs;
   readonly hasRareBeacons: boolean;
   readonly faults: readonly Fault[];
 }
@@ -29,6 +37,8 @@ export interface ScenarioOptions {
   readonly clusterCount?: number;
   /** The number of centres, or 0 for a set that is no star. Default: depends on the seed. */
   readonly centreCount?: number;
+  /** Whether the set has hubs that are mistyped or leave. It is then no star. */
+  readonly hasBrokenHubs?: boolean;
   readonly kinds?: readonly FaultKind[];
   /** The other versions that some clusters run. */
   readonly beside?: readonly string[];
@@ -68,7 +78,8 @@ const SHORT_TIMEOUTS = {
 const RELAYED_MS = 3 * SHORT_TIMEOUTS.beaconMs;
 
 export function scenarioOf(seed: number, options: ScenarioOptions): Scenario {
-  const { clusterCount, centreCount = usualCentreCount(seed), kinds = FAULT_KINDS, beside = [] } = options;
+  const { clusterCount, hasBrokenHubs, kinds = FAULT_KINDS, beside = [] } = options;
+  const centreCount = hasBrokenHubs ? 0 : (options.centreCount ?? usualCentreCount(seed));
   const count = clusterCount ?? Math.max(usualClusterCount(seed), centreCount + TEAMS_MIN);
   const names = clusterNames(count);
   // A single centre is one of the first two clusters, which differ in their version, their replicas and their faults.
@@ -83,7 +94,15 @@ export function scenarioOf(seed: number, options: ScenarioOptions): Scenario {
   const faults = scheduleFaults(seededRandom(`${seed} faults`), hosts, possible, FAULT_PHASE_MS);
   // Up to 0.8.0, a centre that has just started may send its log only with its next beacon.
   const hasRareBeacons = seed % 7 === 3 && (centres.length === 0 || beside.length === 0);
-  return { seed, clusterCount: count, replicated, centres, hasRareBeacons, faults };
+  return {
+    seed,
+    clusterCount: count,
+    replicated,
+    centres,
+    hasRareBeacons,
+    faults,
+    ...(hasBrokenHubs && { hubs: planHubs(seed, FAULT_PHASE_MS) }),
+  };
 }
 
 /** Two of eleven seeds are stars: one with one centre, and one with two. */
@@ -101,7 +120,7 @@ function usualClusterCount(seed: number): number {
  * seed also checks the times of failure detection, in a second set.
  */
 export function play(scenario: Scenario, programOf?: (name: string) => Program): Outcome {
-  const { seed, clusterCount, replicated, centres, faults } = scenario;
+  const { seed, clusterCount, replicated, centres, hubs, faults } = scenario;
   const simulation = new Simulation({
     seed: String(seed),
     clusterCount,
@@ -111,15 +130,18 @@ export function play(scenario: Scenario, programOf?: (name: string) => Program):
     limits: limitsOf(scenario),
     ...(seed % 10 === 7 && { slowClaims: 0.7 }),
     ...(centres.length > 0 && { centres }),
+    ...(hubs && { hubs: hubs.named }),
     outboundOnly: outboundOnlyOf(scenario),
     regionOf: (name) => `region-${Number(name.slice(1)) % 3}`,
     ...(programOf && { programOf }),
   });
   const failure = failureOf(() => {
     simulation.begin();
+    if (hubs) scheduleLeave(simulation, hubs);
     simulation.advance(FAULT_PHASE_MS);
+    if (hubs) uninstallFormerHub(simulation);
     settle(simulation, scenario);
-    if (seed % 4 === 1) checkDetection(seed, programOf, centres.length);
+    if (seed % 4 === 1 && !hubs) checkDetection(seed, programOf, centres.length);
   });
   const links = (clusterCount * (clusterCount - 1)) / 2;
   return {
@@ -129,10 +151,10 @@ export function play(scenario: Scenario, programOf?: (name: string) => Program):
   };
 }
 
-/** Two such clusters cannot dial each other, so they need relays, unless they are teams. */
-function outboundOnlyOf({ seed, clusterCount, centres }: Scenario): readonly string[] {
+/** Two such clusters cannot dial each other, so they need relays, unless they are teams. A hub must be reachable. */
+function outboundOnlyOf({ seed, clusterCount, centres, hubs }: Scenario): readonly string[] {
   if (seed % 5 !== 4 || clusterCount <= 3) return [];
-  return centres.length > 0 ? clusterNames(clusterCount).slice(-TEAMS_MIN) : ["c0001", "c0002"];
+  return centres.length > 0 || hubs ? clusterNames(clusterCount).slice(-TEAMS_MIN) : ["c0001", "c0002"];
 }
 
 function limitsOf(scenario: Scenario): Partial<GossipLimits> {
@@ -179,6 +201,7 @@ function settle(simulation: Simulation, scenario: Scenario): void {
     simulation.advance(SETTLE_STEP_MS);
   check();
   if (!simulation.checkers.hasMaliciousOrDuplicate) assertNoRootMismatch(running);
+  if (scenario.hubs) assertChangesSpread(simulation, running);
   if (rest.length > 0) return;
   // Frames on slow paths can arrive after the clusters agree, and are answered.
   simulation.advance(Math.max(lastArrivalMs(scenario) - simulation.timeline.nowMs, 0));
@@ -203,7 +226,7 @@ function lastArrivalMs({ faults }: Scenario): number {
  * need a relay.
  */
 function chooseRepaired({ clusters, isMesh }: Simulation, random: Random): readonly SimCluster[] {
-  const honest = clusters.filter(({ attacker }) => attacker === undefined);
+  const honest = clusters.filter(({ attacker, api }) => attacker === undefined && !api.hasLeft);
   const canAllConnect = isMesh && clusters.every(({ isReachable }) => isReachable);
   if (!canAllConnect || random() < 0.5) return honest;
   // Choose both replicas of a cluster or none, because its leader must be included.

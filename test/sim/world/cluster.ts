@@ -29,6 +29,8 @@ export interface Api {
   /** Status of the ClusterSetMembers that describe other clusters. */
   members: readonly RestoredMember[];
   isAvailable: boolean;
+  /** Whether the cluster's own ClusterSetMember has `spec.leave`. */
+  hasLeft?: boolean;
   readonly lease: Lease;
 }
 

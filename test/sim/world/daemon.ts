@@ -51,7 +51,11 @@ export class Daemon {
         isLeader: () => this.isLeader,
         apiHealth: cluster.apiHealth,
         restoredMembers: cluster.api.members,
-        policyOf: () => ({ pinned: false, revoked: false }),
+        policyOf: (id) => ({
+          pinned: false,
+          revoked: false,
+          ...(id === cluster.cluster && cluster.api.hasLeft && { leave: { drainSeconds: 0, isOver: true } }),
+        }),
         random,
         limits,
         topology,
