@@ -6,7 +6,7 @@ import type { Recovery, StoredFailure } from "../model/recovery.ts";
 import type { FailoverInput } from "../resolve/resolve.ts";
 import { SizeHistory } from "../resolve/return/size-history.ts";
 import type { ClusterTracker } from "../resolve/selection/cluster-tracker.ts";
-import { FLAP_WINDOW_MS, recoveryEndMs } from "../resolve/selection/flap-damping.ts";
+import { FLAP_WINDOW_MS, flapKeyOf, recoveryEndMs } from "../resolve/selection/flap-damping.ts";
 import { PodFailures } from "../resolve/selection/pod-failures.ts";
 import { Rollouts } from "../resolve/table/rollouts.ts";
 import { Table } from "../resolve/table/table.ts";
@@ -130,6 +130,18 @@ export class ResolverMemory {
       failures: [...ofClusters, ...held, ...listHeldFor(silences, this.table, nowMs), ...ofPods],
       sizes: this.sizes.list(this.table, this.#steadyClock.read()),
     };
+  }
+
+  /** The ended failures that this process has found over its own network: those of clusters, and those of probes. */
+  listNetworkFailures(): readonly StoredFailure[] {
+    const ofProbes = this.#podFailures.list().filter(({ cause }) => cause === "probes");
+    return [...this.#clusters.flaps.list(), ...ofProbes].filter(({ isFailing }) => !isFailing);
+  }
+
+  /** Forgets an item of {@link listNetworkFailures}. */
+  forget(failure: StoredFailure): void {
+    if (failure.service) this.#podFailures.forgetProbes(failure.service, failure.cluster);
+    else this.#clusters.flaps.forget(flapKeyOf(failure));
   }
 
   /** Adds what another process has stored for a cluster. What this one has observed itself stays. @returns the new failures */

@@ -7,6 +7,8 @@ import { type Problem, problemOf } from "./problem.ts";
 const DAY_MS = 86_400_000;
 /** With the default settings, a leader is elected within this time. */
 const ELECTION_TIMEOUT_MS = 15_000;
+/** Replicas connect again within a few seconds, also after a restart. */
+const MIN_DISCONNECTED_SECONDS = 15;
 /** A busy machine can delay a response by some seconds, so a shorter failure of the API or of DNS is no problem. */
 const MIN_API_OUTAGE_SECONDS = 5;
 const MIN_FAILED_SELF_CHECKS = 3;
@@ -64,10 +66,16 @@ export function findOwnProblems({ self, members, dns, api, nowMs }: OwnFacts): r
       "ClusterLeaving",
       `This cluster is leaving the clusterset, and other clusters will stop importing its exports. To stay: ${undo}`,
     );
-  const { holder, cause, sinceMs, isCandidate = true } = self.replica;
+  const { holder, cause, sinceMs, isCandidate = true, disconnectedSeconds = 0 } = self.replica;
   const isElectionOverdue = (isCandidate || !isStarting) && nowMs - sinceMs > ELECTION_TIMEOUT_MS;
   if (holder === undefined && api.available && isElectionOverdue) {
     add("NoSequencer", `No replica publishes changes or writes to the Kubernetes API: ${cause}`);
+  }
+  if (disconnectedSeconds >= MIN_DISCONNECTED_SECONDS) {
+    add(
+      "LeaderNotConnected",
+      `A follower has no connection to the leader ${holder}, so one of them may miss changes of services`,
+    );
   }
   if (self.numberingProblem !== undefined) {
     add("NotNumbered", `Other clusters get no changes from here: ${self.numberingProblem}`);

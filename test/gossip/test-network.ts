@@ -3,10 +3,13 @@ import type { ClusterId } from "../../src/model/names.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
 import { testIdentity } from "../support/test-identities.ts";
 
+const DIAL_TIMEOUT_MS = 3_000;
+
 /** Connects daemons in one process. As in a real transport, `dial`, `send` and `close` return before a listener is called. */
 export class TestNetwork {
   readonly #accepts = new Map<string, { cluster: ClusterId; accept: Accept }>();
   readonly #clock: Clock;
+  readonly #cuts = new Set<string>();
   readonly open = new Set<() => void>();
 
   constructor(clock: Clock) {
@@ -17,14 +20,31 @@ export class TestNetwork {
     this.#accepts.set(address, { cluster, accept });
   }
 
-  transportOf(cluster: ClusterId): Transport {
+  /** Drops all packets between two hosts. A link that has lost one stays silent. */
+  cut(a: string, b: string): void {
+    this.#cuts.add(`${a} ${b}`).add(`${b} ${a}`);
+  }
+
+  isCut(a: string, b: string): boolean {
+    return this.#cuts.has(`${a} ${b}`);
+  }
+
+  heal(): void {
+    this.#cuts.clear();
+  }
+
+  transportOf(cluster: ClusterId, host: string = cluster): Transport {
     return {
       dial: ({ address, channel }, listener) => {
         const ends: { listener?: LinkListener; peer?: LinkListener; isOver: boolean } = {
           listener,
           isOver: false,
         };
-        const later = (task: () => void): void => void this.#clock.sleep(1).then(task);
+        let isSilent = false;
+        const later = (task: () => void): void => {
+          isSilent ||= this.isCut(host, address.split(":")[0]!);
+          if (!isSilent) void this.#clock.sleep(1).then(task);
+        };
         const close = (): void =>
           later(() => {
             if (ends.isOver) return;
@@ -54,6 +74,10 @@ export class TestNetwork {
           ends.peer = answer;
           listener.opened(peerOf(found.cluster));
         });
+        if (isSilent)
+          this.#clock.setTimer(DIAL_TIMEOUT_MS, () =>
+            listener.closed({ kind: "failed", error: new Error("Connection timed out") }),
+          );
         return linkTo("peer");
       },
     };

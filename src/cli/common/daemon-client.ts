@@ -67,6 +67,23 @@ export class DaemonClient implements AsyncDisposable {
     return this.#readStatus("/status?detailsFor=", replica);
   }
 
+  /** Like {@link status}, with one time limit for the port forwarding and the request. */
+  async statusWithin(replica: Replica, timeoutMs: number): Promise<StatusDocument> {
+    const timeout = AbortSignal.timeout(timeoutMs);
+    const signal = AbortSignal.any([this.#options.signal, timeout]);
+    await using client = new DaemonClient(this.kubectl, { ...this.#options, signal });
+    try {
+      return await client.status(replica);
+    } catch (cause) {
+      if (!timeout.aborted) throw cause;
+      throw new DaemonError(
+        "API_UNAVAILABLE",
+        `${replica.name}: no response within ${durationText(timeoutMs)}`,
+        { cause },
+      );
+    }
+  }
+
   /** Returns the status with the clusters and the traffic of all imports, or at least of those in one namespace. */
   detailedStatus(namespace?: string): Promise<StatusDocument> {
     return this.#readStatus(namespace === undefined ? "/status" : `/status?detailsFor=${namespace}`);

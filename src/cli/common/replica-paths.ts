@@ -3,49 +3,143 @@ import { messageOf } from "../../model/errors.ts";
 import { bySeverity } from "../../model/problems.ts";
 import { type Problem, problemOf } from "../../problems/problem.ts";
 import type { DaemonClient } from "./daemon-client.ts";
+import type { Replica } from "./replicas.ts";
+import { shellCommand } from "./text.ts";
+
+/** Problems that a follower can have while the leader has none. */
+const FOLLOWER_CODES: ReadonlySet<string> = new Set(["LeaderNotConnected", "WatchUnconfirmed"]);
+/** Kubernetes reports a replica on a dead node as ready for a minute. So one without a session gets only this time to respond. */
+const DISCONNECTED_TIMEOUT_MS = 3_000;
+
+interface ReplicaStatus {
+  readonly replica: Pick<Replica, "name" | "node">;
+  readonly status: StatusDocument;
+}
 
 /**
- * Each replica checks the paths from its own node. If only a follower's node has lost its route, no traffic moves, and the
- * clients on that node fail. So this adds the broken paths of the other replicas to a status, and names the nodes.
+ * Adds to the status of one replica what only the others notice: their own warnings, and their broken paths. Each replica checks
+ * the paths from its own node. If only a follower's node has lost its route, no traffic moves, and the clients on that node fail.
  */
 export async function withReplicaPaths(
   daemon: DaemonClient,
   status: StatusDocument,
 ): Promise<StatusDocument> {
-  const { name: own, siblings } = status.self.replica;
-  if (siblings.length === 0 && !status.problems.some(isBrokenPath)) return status;
-  const replicas = await daemon.replicas().catch(() => []);
+  const { name } = status.self.replica;
+  const replicas = await daemon.replicas();
+  const { others, unknown } = await queryOthers(daemon, status, replicas);
+  const all = [{ replica: replicas.find((each) => each.name === name) ?? { name }, status }, ...others];
+  const problems = [
+    ...mergeBrokenPaths(all),
+    ...status.problems.filter((each) => !isBrokenPath(each)),
+    ...others.flatMap(followerProblems),
+    ...unknown,
+  ];
+  return {
+    ...status,
+    problems: problems.map((each) => withLeaderAdvice(each, all, daemon)).sort(bySeverity),
+  };
+}
+
+async function queryOthers(
+  daemon: DaemonClient,
+  { self, problems }: StatusDocument,
+  replicas: readonly Replica[],
+): Promise<{ readonly others: readonly ReplicaStatus[]; readonly unknown: readonly Problem[] }> {
   const running = replicas.filter(
-    ({ name, notReady, isTerminating }) => name !== own && !notReady && !isTerminating,
+    ({ name, notReady, isTerminating }) => name !== self.replica.name && !notReady && !isTerminating,
   );
-  // Kubernetes reports a replica on a dead node as ready for a minute, and a request to it would hang.
-  const others = running.length <= siblings.length ? running : [];
-  const unasked: Problem[] = [];
-  const found = await Promise.all(
-    [replicas.find(({ name }) => name === own), ...others].map(async (replica, at) => {
-      const where = replica?.node === undefined ? `replica ${replica?.name ?? own}` : `node ${replica.node}`;
-      const warn = (error: unknown): undefined => {
-        const message = `The paths from ${where} are unknown, because its replica does not answer (${messageOf(error)})`;
-        unasked.push(problemOf("PathNotVerified", status.self.cluster, message));
-      };
-      const seen = at === 0 ? status : await daemon.status(replica).catch(warn);
-      // A follower also reports a path that only the leader has lost.
-      const hasMissed = (peer: string) =>
-        seen!.peers.some(({ cluster, path }) => cluster === peer && path?.tried.some(({ error }) => error));
-      return (seen?.problems ?? [])
-        .filter(isBrokenPath)
-        .map((problem) => ({ problem, where: hasMissed(problem.object) ? [where] : [] }));
-    }),
+  const areConnected = running.length <= self.replica.siblings.length;
+  // A dead node explains the missing session, and its report must not wait.
+  const isNodeDown = !areConnected && problems.some(({ code }) => code === "NodeDown");
+  if (replicas.length < 2 || isNodeDown) return { others: [], unknown: [] };
+  const results = await Promise.allSettled(
+    running.map((each) =>
+      areConnected ? daemon.status(each) : daemon.statusWithin(each, DISCONNECTED_TIMEOUT_MS),
+    ),
   );
-  const paths = Array.from(Map.groupBy(found.flat(), ({ problem }) => problem.object).values(), (same) => {
-    const { problem } = same[0]!;
-    const places = [...new Set(same.flatMap(({ where }) => where))];
-    const seenFrom = places.length === 0 ? "" : `. Checked from ${places.join(" and ")}`;
-    const brief = problem.brief && { brief: problem.brief + seenFrom };
-    return { ...problem, message: problem.message + seenFrom, ...brief };
-  });
-  const rest = status.problems.filter((each) => !isBrokenPath(each));
-  return { ...status, problems: [...paths, ...rest, ...unasked].sort(bySeverity) };
+  const others: ReplicaStatus[] = [];
+  const unknown: Problem[] = [];
+  for (const [at, result] of results.entries()) {
+    const replica = running[at]!;
+    // Unlike a pod, a local process stays listed after it has ended.
+    const hasEnded = !areConnected && replica.origin !== undefined;
+    if (result.status === "fulfilled") others.push({ replica, status: result.value });
+    else if (!hasEnded) {
+      const message = `The paths from ${placeOf(replica)} are unknown, because its replica does not answer (${messageOf(result.reason)})`;
+      unknown.push(problemOf("PathNotVerified", self.cluster, message));
+    }
+  }
+  return { others, unknown };
+}
+
+function followerProblems({ replica, status }: ReplicaStatus): readonly Problem[] {
+  const where = replica.node === undefined ? "" : ` on node ${replica.node}`;
+  return status.problems
+    .filter(({ code }) => FOLLOWER_CODES.has(code))
+    .map((problem) => withSentence(problem, `Reported by replica ${replica.name}${where}`));
+}
+
+/** Lists each broken path once, with the nodes that have lost it. A follower also reports a path that only the leader has lost. */
+function mergeBrokenPaths(all: readonly ReplicaStatus[]): readonly Problem[] {
+  const found = all.flatMap((seen) =>
+    seen.status.problems.filter(isBrokenPath).map((problem) => ({ ...seen, problem })),
+  );
+  return Array.from(
+    Map.groupBy(found, ({ problem }) => problem.object),
+    ([peer, same]) => {
+      const { problem } = same[0]!;
+      const missing = same.filter(({ status }) => responsesFrom(peer, status).includes(false));
+      const places = [...new Set(missing.map(({ replica }) => placeOf(replica)))];
+      return places.length === 0 ? problem : withSentence(problem, `Checked from ${places.join(" and ")}`);
+    },
+  );
+}
+
+/** The leader's results move the traffic of the whole cluster, even if only its own node has lost a path. */
+function withLeaderAdvice(
+  problem: Problem,
+  all: readonly ReplicaStatus[],
+  { context, namespace }: DaemonClient,
+): Problem {
+  if (!isBrokenPath(problem) && problem.code !== "UnusedPathBroken") return problem;
+  const hasPath = ({ status }: ReplicaStatus): boolean => {
+    const responses = responsesFrom(problem.object, status);
+    return responses.length > 0 && !responses.includes(false);
+  };
+  const hasLostPath = ({ status }: ReplicaStatus): boolean =>
+    status.peers.some(({ cluster, path }) => cluster === problem.object && path?.state === "broken");
+  const leader = all.find((each) => each.status.self.sequencer && hasLostPath(each) && !hasPath(each));
+  const working = all.find(hasPath);
+  if (leader === undefined || working === undefined) return problem;
+  const command = shellCommand(
+    "kubectl",
+    "--context",
+    context,
+    "-n",
+    namespace,
+    "delete",
+    "pod",
+    leader.replica.name,
+  );
+  return withSentence(
+    problem,
+    `The path works from a follower (${placeOf(working.replica)}), but traffic follows the results of the leader. ` +
+      `To move the leader, run \`${command}\``,
+  );
+}
+
+/** For each address of a peer that a replica has tried, whether it has responded. */
+function responsesFrom(peer: string, { peers }: StatusDocument): readonly boolean[] {
+  return peers.find(({ cluster }) => cluster === peer)?.path?.tried.map(({ error }) => !error) ?? [];
+}
+
+function withSentence(problem: Problem, sentence: string): Problem {
+  const brief = problem.brief && { brief: `${problem.brief}. ${sentence}` };
+  return { ...problem, message: `${problem.message}. ${sentence}`, ...brief };
+}
+
+function placeOf({ name, node }: ReplicaStatus["replica"]): string {
+  return node === undefined ? `replica ${name}` : `node ${node}`;
 }
 
 function isBrokenPath({ code }: Problem): boolean {

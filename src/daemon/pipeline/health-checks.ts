@@ -44,6 +44,7 @@ export function createHealthCheck(sources: HealthSources): HealthCheck {
     isCutOff: (cluster) => resolver.isCutOff(cluster),
     storedOf: (cluster) => readStoredHealth(kubernetes.informers.members.get(cluster)),
     isFollowing: () => replica.hasReliableLeader && !client.health.isDown,
+    wasReplicaCutOff: () => replica.wasCutOff,
     onServicesChanged: (services) => resolver.enqueue(services),
     onPeerChanged: (peer, isPathChanged) => {
       const { state, evidence, message, findings = [] } = check.viewOf(peer);

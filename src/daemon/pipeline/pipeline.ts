@@ -24,6 +24,7 @@ import { ResolutionLog } from "../logging/resolution-log.ts";
 import type { OutsideZone } from "../outside-zone.ts";
 import { type ResolvedChanges, Resolver } from "../resolver.ts";
 import { AddressChanges } from "./address-changes.ts";
+import { forgetFalseFailures } from "./false-failures.ts";
 import { createGrants, withGrants } from "./grants.ts";
 import { createHealthCheck, type HealthNetwork, withFailureFacts } from "./health-checks.ts";
 import { createStore } from "./heap-watch.ts";
@@ -313,6 +314,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
     // The health check is first, because the resolver reads its evidence.
     this.health.membersChanged(members.map((each) => withTranslatedDaemons(each, this.grants.translations)));
     this.resolver.membersChanged(members, gossip.view.isIsolated);
+    if (this.#options.replica.wasCutOff) forgetFalseFailures(this.resolver, this.#options.kubernetes);
     this.resolver.enqueue(this.grants.takeFreed());
     this.#importReporter.membersChanged(members);
     if (this.syncedClusters.update(members, this.#options.clock.now()))

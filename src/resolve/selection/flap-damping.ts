@@ -85,7 +85,7 @@ export class FlapDamping {
 
   /** Adds an item of {@link list} from another process. @returns false if its key has an entry already */
   adopt({ cluster, cause, count, isFailing, lastFailureMs }: StoredFailure): boolean {
-    const key = cause === undefined ? cluster : `${cluster} ${cause}`;
+    const key = flapKeyOf({ cluster, cause });
     if (this.#entries.has(key)) return false;
     this.#entries.set(key, {
       isFailing,
@@ -116,6 +116,10 @@ export class FlapDamping {
   get size(): number {
     return this.#entries.size;
   }
+}
+
+export function flapKeyOf({ cluster, cause }: Pick<StoredFailure, "cluster" | "cause">): string {
+  return cause === undefined ? cluster : `${cluster} ${cause}`;
 }
 
 function recentFailures({ failedAtMs, lastFailureMs }: Entry, nowMs: number): readonly number[] {

@@ -137,6 +137,11 @@ export class PodFailures {
     );
   }
 
+  /** Forgets that the probes of a service have failed in a cluster. */
+  forgetProbes(service: ServiceName, cluster: ClusterId): void {
+    this.#byService.get(service)?.forget(probesKey(cluster));
+  }
+
   adopt(service: ServiceName, failure: StoredFailure): boolean {
     return this.#byService.getOrInsertComputed(service, () => new FlapDamping()).adopt(failure);
   }

@@ -89,7 +89,10 @@ async function replicasWith(...paths: readonly (PathView | undefined)[]) {
     const siblings = [{ replica: "process id", softwareVersion: "" }];
     return (
       all && {
-        status: () => ({ ...all, self: { ...all.self, replica: { ...all.self.replica, name, siblings } } }),
+        status: () => ({
+          ...all,
+          self: { ...all.self, sequencer: at === 0, replica: { ...all.self.replica, name, siblings } },
+        }),
       }
     );
   };
@@ -115,6 +118,18 @@ test("services has no tick if only the node of a follower has lost its path", as
 test("status does not name a follower that only repeats the leader's result", async () => {
   await using _ = await replicasWith(MISSED, BROKEN);
   await expectCommand("status", 2, /Checked from node node-0$/m);
+});
+
+test("status advises to move the leader if the path works from a follower", async () => {
+  for (const servicesInUse of [0, 1]) {
+    const repeated = { ...BROKEN, servicesInUse, tried: [{ address: "10.2.0.1:80", atMs: 0 }] };
+    await using _ = await replicasWith({ ...MISSED, servicesInUse }, repeated);
+    const advice =
+      /works from a follower \(node node-1\).*`kubectl --context east -n causeway-system delete pod leader`/;
+    await expectCommand("status", 1 + servicesInUse, advice);
+  }
+  await using _ = await replicasWith(MISSED, MISSED);
+  assert.doesNotMatch(await expectCommand("status", 2), /delete pod/);
 });
 
 test("status warns if a ready replica cannot be asked for its paths", async () => {

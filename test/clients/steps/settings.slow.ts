@@ -78,6 +78,18 @@ follow({
   take: () => restartWith("region", "eu"),
 });
 
+follow({
+  code: "NoHub",
+  async stage(_service, undo) {
+    undo.defer(() => writeSetting("gossip.topology", undefined));
+    undo.defer(() => writeSetting("gossip.hubs", undefined));
+    writeSetting("gossip.topology", "hubs");
+    await restartWith("gossip.hubs", ["kind-east"]);
+  },
+  says: /No member has the id kind-east.*correct its id/s,
+  take: () => restartWith("gossip.hubs", ["east", "west"]),
+});
+
 const PEERS = [east, west].map(({ ports }) => `${DEMO_HOST}:${ports.gossip}`);
 follow({
   code: "PeerNotFound",

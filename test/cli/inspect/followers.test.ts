@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { StatusFacts } from "../../../src/problems/facts.ts";
+import { facts } from "../../http/facts.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { fakeCluster } from "../common/fake-cluster.ts";
+
+/** A replica without a session with the other one. */
+function replicaWith(name: string, more: Partial<StatusFacts> = {}, disconnectedSeconds = 0) {
+  const { self } = facts();
+  const replica = { ...self.replica, name, holder: "leader", siblings: [], disconnectedSeconds };
+  return { status: () => facts({ ...more, self: { ...self, replica } }) };
+}
+
+test("status warns once a follower has had no connection to the leader for 15 s", async () => {
+  {
+    await using _ = await fakeCluster({
+      leader: replicaWith("leader"),
+      second: replicaWith("second", {}, 14),
+    });
+    await expectCommand("status", 0);
+  }
+  await using _ = await fakeCluster({ leader: replicaWith("leader"), second: replicaWith("second", {}, 15) });
+  await expectCommand("status", 1, /! LeaderNotConnected.*Reported by replica second/);
+});
+
+test("status is not healthy if a ready follower responds neither to the leader nor to the command", async () => {
+  await using _ = await fakeCluster({ leader: replicaWith("leader"), second: undefined });
+  await expectCommand("status", 1, /replica second are unknown/);
+});
+
+test("status does not wait for a disconnected follower while a node is down", async () => {
+  const nodes = { down: ["node-1"], inconclusive: [], blocked: [], responding: [] };
+  await using cluster = await fakeCluster({ leader: replicaWith("leader", { nodes }), second: undefined });
+  await expectCommand("status", 1, /NodeDown/);
+  assert.equal(cluster.tunnels().length, 1);
+});
