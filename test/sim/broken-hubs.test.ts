@@ -51,3 +51,16 @@ test("clusters connect to each other while their hub has left, and to the hub wh
   assertChangesSpread(set, set.clusters);
   assert.deepEqual([set.cluster(SPOKE).core!.connectedPeers, warningsIn(set, SPOKE, [HUB])], [[HUB], []]);
 });
+
+test("a cluster dials its hub as soon as a neighbour relays that the hub has returned", () => {
+  const seedsOf = (name: string) => (name === HUB ? ["c0002"] : [HUB]);
+  const set = startIdleSet(3, { hubs: [HUB], seedsOf, isSettled: false }, 15_000);
+  set.cluster(HUB).api.hasLeft = true;
+  set.advance(3_000);
+  set.cluster(HUB).crash(false);
+  set.advance(10_000);
+  set.cluster(HUB).api.hasLeft = false;
+  set.cluster(HUB).start();
+  set.advance(6_000);
+  assert.deepEqual(set.cluster(SPOKE).core!.connectedPeers, [HUB]);
+});

@@ -427,6 +427,8 @@ export class Peer {
       // If the peer was connected, the failure of its session has already started the dials.
       if (from !== "connected") this.#dialAll();
     }
+    // A cluster that had left may not be dialed for minutes. If it is a hub, all other sessions are about to be closed.
+    if (from === "left") this.dialer.reset();
     // Keep the restored time if the peer has the same state as before this daemon restarted.
     const isUnchangedByRestart = from === "unknown" && state === this.restored?.verdict;
     if (!isUnchangedByRestart) this.#sinceMs = this.#context.wallMs;
