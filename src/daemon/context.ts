@@ -28,5 +28,6 @@ export interface ClusterContext extends DaemonContext {
 export interface PipelineContext
   extends Pick<ClusterContext, "config" | "log" | "self" | "client" | "kubernetes"> {
   readonly clock: Clock;
-  readonly replica: Pick<Replica, "namespace" | "isLeader" | "hasReliableLeader" | "wasCutOff" | "describe">;
+  readonly replica: Pick<Replica, "namespace" | "isLeader" | "hasReliableLeader" | "wasCutOff" | "describe"> &
+    Partial<Pick<Replica, "leaseWatch">>;
 }

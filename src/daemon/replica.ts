@@ -4,6 +4,7 @@ import type { Logger } from "pino";
 import type { Config } from "../config/config.ts";
 import type { KubeClient } from "../kubernetes/client/client.ts";
 import { findNamespace } from "../kubernetes/client/kubeconfig.ts";
+import type { LeaseWatch } from "../kubernetes/informer/watch-checks.ts";
 import type { ReplicaContacts } from "../kubernetes/leader-election/handover.ts";
 import { LeaderElector, type LeaderStatus } from "../kubernetes/leader-election/leader-election.ts";
 import type { MemberView } from "../model/member.ts";
@@ -48,6 +49,10 @@ export class Replica {
   /** How long this follower has had no session with a leader that renews the Lease. */
   get disconnectedMs(): number {
     return this.#elector?.disconnectedMs ?? 0;
+  }
+
+  get leaseWatch(): LeaseWatch | undefined {
+    return this.#elector?.watch;
   }
 
   /** Undefined before {@link join}. */

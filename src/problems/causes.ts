@@ -62,6 +62,8 @@ const RULES: readonly Rule[] = [
       "NoSequencer",
       "NotNumbered",
       "WatchUnreliable",
+      "WatchUnconfirmed",
+      "ExportsWaiting",
       "EndpointsMissing",
       "Pending",
     ],

@@ -7,7 +7,7 @@ import { decodeService } from "../wire/services/service-record.ts";
 import { countsFrom } from "./export-age.ts";
 import type { RecordChange } from "./hash-tree.ts";
 import { LogBudget, type LogLimits } from "./log-budget.ts";
-import { encodeExport, OwnRecords } from "./own-records.ts";
+import { encodeExport, type OutdatedParts, OwnRecords } from "./own-records.ts";
 import type { ServiceIndex } from "./service-index.ts";
 
 /**
@@ -20,6 +20,7 @@ import type { ServiceIndex } from "./service-index.ts";
 export class OwnExports {
   readonly records = new OwnRecords();
   onPublished: () => void = () => {};
+  onLogReceived: () => void = () => {};
   readonly #self: ClusterId;
   readonly #index: ServiceIndex;
   /** The original creationTimestamp of each export whose published creation time was raised. */
@@ -56,6 +57,10 @@ export class OwnExports {
     this.#budget.delete(service);
     this.#waiting.delete(service);
     this.#withdraw(service);
+  }
+
+  get hasOutdated(): boolean {
+    return this.records.hasOutdated;
   }
 
   get hasLimitChanges(): boolean {
@@ -103,6 +108,7 @@ export class OwnExports {
 
   complete(): void {
     this.#isComplete = true;
+    this.records.takeOutdated(); // The exports were just read from the API, so they are newer than any log.
     this.#index.dropRestored(this.#self);
   }
 
@@ -144,6 +150,26 @@ export class OwnExports {
       const followedMs = Math.max(createdAtMs, loggedMs);
       if (followedMs !== state.record.exportedAtMs) this.#publishWithTime(state, createdAtMs, followedMs);
     }
+    this.onLogReceived();
+  }
+
+  /** Publishes the parts of exports in which the log of another replica is newer. @returns these parts */
+  adoptLogged(): ReadonlyMap<ServiceName, OutdatedParts> {
+    const outdated = this.records.takeOutdated();
+    for (const [service, parts] of outdated) {
+      try {
+        const logged = this.records.loggedExport(service);
+        const own = this.#published(service);
+        const record = (parts.record ? logged : own)?.record;
+        const { endpoints = [] } = (parts.endpoints ? logged : own) ?? logged ?? {};
+        if (record === undefined) this.retract(service);
+        else this.publish({ cluster: this.#self, record, endpoints });
+      } catch (cause) {
+        if (!(cause instanceof DaemonError)) throw cause; // Otherwise, a replica of another version wrote the record.
+      }
+    }
+    if (outdated.size > 0) this.applyLimits();
+    return outdated;
   }
 
   #acceptedTime(service: ServiceName, createdAtMs: number, nowMs: number | undefined): number {

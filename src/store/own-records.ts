@@ -3,8 +3,9 @@ import type { MemberRecord } from "../model/member.ts";
 import type { ServiceName } from "../model/names.ts";
 import type { ServiceExportState, Version } from "../model/record.ts";
 import type { TermReport } from "../model/term.ts";
-import { type BinaryText, toBinary } from "../wire/binary.ts";
+import { type BinaryText, toBinary, toBytes } from "../wire/binary.ts";
 import type { WireRecord } from "../wire/frames.ts";
+import { Interner } from "../wire/interner.ts";
 import {
   endpointsKey,
   IMPORTS_KEY,
@@ -15,15 +16,22 @@ import {
   TERMS_KEYS,
 } from "../wire/keys.ts";
 import { encodeMember } from "../wire/member-record.ts";
-import { encodeEndpoints } from "../wire/services/endpoints-record.ts";
+import { decodeEndpoints, encodeEndpoints } from "../wire/services/endpoints-record.ts";
 import { encodeImports } from "../wire/services/imports-record.ts";
-import { encodeService } from "../wire/services/service-record.ts";
+import { decodeService, encodeService } from "../wire/services/service-record.ts";
 import { encodeTerms } from "../wire/services/terms-record.ts";
+import { mergeShards } from "./endpoint-lists.ts";
 import { type LogRecord, logRecord, type RecordChange } from "./hash-tree.ts";
 
 /** Payloads by key: all records of one service, the member record, the import report, or the term report. */
 type Group = ReadonlyMap<KeyBinary, BinaryText>;
 type GroupName = ServiceName | "member" | "imports" | "terms";
+
+/** The parts of an export in which the log is newer than what this replica has published. */
+export interface OutdatedParts {
+  readonly record?: true;
+  readonly endpoints?: true;
+}
 
 const EMPTY: Group = new Map();
 
@@ -32,6 +40,12 @@ export class OwnRecords {
   readonly #wanted = new Map<GroupName, Group>();
   readonly #logged = new Map<GroupName, Group>();
   readonly #dirty = new Set<GroupName>();
+  /** The services whose record, or whose endpoints, another replica has changed in the log, and this one has not seen so. */
+  readonly #outdated = { record: new Set<ServiceName>(), endpoints: new Set<ServiceName>() };
+
+  get hasOutdated(): boolean {
+    return this.#outdated.record.size + this.#outdated.endpoints.size > 0;
+  }
 
   get hasChanges(): boolean {
     return this.#dirty.size > 0;
@@ -74,6 +88,8 @@ export class OwnRecords {
       const name = groupOf((after ?? before)!.key);
       if (name === undefined) continue;
       names.add(name);
+      if (isService(name) && before?.payload !== after?.payload)
+        this.#outdated[partOf((after ?? before)!.key, name)].add(name);
       const group = new Map(this.#logged.get(name));
       if (after?.payload === undefined) group.delete((after ?? before)!.key);
       else group.set(after.key, after.payload);
@@ -105,12 +121,35 @@ export class OwnRecords {
       if (isService(name)) services.push(name);
     }
     this.#dirty.clear();
+    this.takeOutdated();
     return { records, services };
   }
 
   /** The services whose records differ from those in the log. */
   unlogged(): readonly ServiceName[] {
     return [...this.#dirty].filter(isService);
+  }
+
+  /** A difference that is not listed here is a change that this replica has seen first. */
+  takeOutdated(): ReadonlyMap<ServiceName, OutdatedParts> {
+    const { record, endpoints } = this.#outdated;
+    const outdated = new Map<ServiceName, OutdatedParts>();
+    for (const service of record) outdated.set(service, { record: true });
+    for (const service of endpoints) outdated.set(service, { ...outdated.get(service), endpoints: true });
+    record.clear();
+    endpoints.clear();
+    return outdated;
+  }
+
+  /** @throws DaemonError RECORD_INVALID */
+  loggedExport(service: ServiceName): Pick<ServiceExportState, "record" | "endpoints"> | undefined {
+    const record = this.loggedServiceRecord(service);
+    if (record === undefined) return undefined;
+    const interner = new Interner();
+    const shards = [...(this.#logged.get(service) ?? EMPTY)]
+      .filter(([key]) => partOf(key, service) === "endpoints")
+      .map(([, payload]) => decodeEndpoints(toBytes(payload), service, interner));
+    return { record: decodeService(toBytes(record), service), endpoints: mergeShards(shards) };
   }
 
   loggedServiceRecord(service: ServiceName): BinaryText | undefined {
@@ -127,6 +166,9 @@ export class OwnRecords {
     if (changes.length === 0) return [];
     if (group.size > 0) this.#wanted.set(name, group);
     else this.#wanted.delete(name);
+    // A new change of the endpoints replaces those of the log. A record has several sources, of which another may still be behind.
+    if (this.hasOutdated && isService(name) && changes.some(({ key }) => partOf(key, name) === "endpoints"))
+      this.#outdated.endpoints.delete(name);
     this.#updateDirty(name);
     return changes.map(({ key, payload }) => asChange(key, before.get(key), payload));
   }
@@ -136,7 +178,16 @@ export class OwnRecords {
     const isKept = name === "imports" && !this.#wanted.has(name);
     if (isLogged || isKept) this.#dirty.delete(name);
     else this.#dirty.add(name);
+    if (!this.hasOutdated || !isService(name)) return;
+    const changes = differences(this.#wanted.get(name) ?? EMPTY, this.#logged.get(name) ?? EMPTY);
+    const differing = new Set(changes.map(({ key }) => partOf(key, name)));
+    for (const part of ["record", "endpoints"] as const)
+      if (!differing.has(part)) this.#outdated[part].delete(name);
   }
+}
+
+function partOf(key: KeyBinary, service: ServiceName): keyof OutdatedParts {
+  return key === serviceKey(service) ? "record" : "endpoints";
 }
 
 function isService(name: GroupName): name is ServiceName {

@@ -120,6 +120,11 @@ export class Store {
     this.#own.retract(service);
   }
 
+  /** The part of {@link OwnExports} with which a new leader continues the log of another replica. */
+  get succession(): Pick<OwnExports, "adoptLogged" | "hasOutdated" | "onLogReceived"> {
+    return this.#own;
+  }
+
   /** Whether {@link applyLimits} has work to do, or a result to return. */
   get hasLimitChanges(): boolean {
     return this.#own.hasLimitChanges;

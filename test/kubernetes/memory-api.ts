@@ -3,6 +3,7 @@ import type { ApiRequest, KubeClient, StreamRequest } from "../../src/kubernetes
 import type { ApiResponse } from "../../src/kubernetes/client/response.ts";
 import { KindVersions } from "../../src/kubernetes/objects/resources.ts";
 import { DaemonError } from "../../src/model/errors.ts";
+import type { Clock } from "../../src/runtime/clock.ts";
 import type { JsonObject, JsonValue } from "../../src/text/json.ts";
 import { fields, isSameJson, items, omit, text } from "../../src/text/json.ts";
 
@@ -69,7 +70,7 @@ export class MemoryApi implements KubeClient {
   mutate: (request: MemoryRequest) => JsonObject = ({ body }) => body;
   /** The delay before a watch reports a change. */
   watchDelay: (resource: string) => Promise<void> = () => Promise.resolve();
-  readonly #clock: { wall(): number };
+  readonly #clock: Pick<Clock, "wall"> & Partial<Clock>;
   /** By resource, then by key. */
   readonly #objects = new Map<string, Map<string, Json>>();
   readonly #watches = new Set<OpenWatch>();
@@ -93,7 +94,7 @@ export class MemoryApi implements KubeClient {
     },
   };
 
-  constructor(clock: { wall(): number }) {
+  constructor(clock: Pick<Clock, "wall"> & Partial<Clock>) {
     this.#clock = clock;
   }
 
@@ -148,6 +149,17 @@ export class MemoryApi implements KubeClient {
     this.watchDelay = (resource) => (resource === stalled ? new Promise(() => {}) : Promise.resolve());
   }
 
+  /** @returns a function that restores all objects and the resource version, without an event */
+  backUp(): () => void {
+    const [objects, version] = [structuredClone(this.#objects), this.#version];
+    return () => {
+      this.#objects.clear();
+      for (const [resource, saved] of objects) this.#objects.set(resource, saved);
+      this.#history.length = 0;
+      this.#version = version;
+    };
+  }
+
   /** Starts an outage: all connections fail. */
   goAway(): void {
     this.#isAway = true;
@@ -161,9 +173,10 @@ export class MemoryApi implements KubeClient {
 
   // Methods of KubeClient.
 
-  async request({ method, path, body, contentType, signal }: ApiRequest): Promise<ApiResponse> {
+  async request({ method, path, body, contentType, signal, connection }: ApiRequest): Promise<ApiResponse> {
     await Promise.resolve();
     const target = parsePath(path);
+    if (method === "GET" && connection !== undefined) return this.#currentVersion(target.resource);
     const verb = verbOf(method, contentType);
     const request: MemoryRequest = { ...target, verb, body: fields(copyOf(body)) };
     if (verb !== "get" && target.resource !== "events") this.writes.push(request);
@@ -214,6 +227,11 @@ export class MemoryApi implements KubeClient {
     const onAbort = () => reject(signal.reason);
     signal.addEventListener("abort", onAbort, { once: true });
     this.#watches.add(watch);
+    // Only the short watches of a new leader time out. Timers for the others would slow the simulations down.
+    using _timeout =
+      query.timeoutSeconds === "1"
+        ? this.#clock.setTimer?.(1_000, () => watch.end({ status: 200, body: {} }))
+        : undefined;
     onOpen?.();
     for (const reported of this.#history)
       if (reported.version > from && reported.resource === resource) this.#send(watch, reported.event);
@@ -228,6 +246,13 @@ export class MemoryApi implements KubeClient {
   async [Symbol.asyncDispose](): Promise<void> {}
 
   // Behavior of the API server.
+
+  /** The response to the check of a watch, which ignores the listed item. */
+  #currentVersion(resource: string): ApiResponse {
+    if (this.#isAway) throw unavailable();
+    if (!this.#isServed(resource)) return notFound("the server could not find the requested resource");
+    return { status: 200, body: { metadata: { resourceVersion: String(this.#version) } } };
+  }
 
   #answer(request: MemoryRequest): ApiResponse {
     const { verb, resource, namespace, name, subresource } = request;

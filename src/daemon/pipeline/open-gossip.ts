@@ -13,11 +13,13 @@ import { toBindAddress } from "../bind-address.ts";
 import type { ClusterContext } from "../context.ts";
 import { VERSION } from "../version.ts";
 import type { ClusterIdClaim } from "./cluster-id-claim.ts";
+import type { Takeover } from "./takeover.ts";
 
 interface OpenGossipOptions extends ClusterContext {
   readonly store: Store;
   readonly restoredMembers: readonly RestoredMember[];
   readonly clusterIdClaim: ClusterIdClaim;
+  readonly takeover: Takeover;
   /** The addresses at which the replicas respond to path checks. */
   readonly checkAddresses: readonly string[];
 }
@@ -38,7 +40,11 @@ export function openGossip(options: OpenGossipOptions, stack: AsyncDisposableSta
     isLeader: () => replica.isLeader,
     apiHealth: options.client.health,
     restoredMembers,
-    claimEpoch: (atLeast) => clusterIdClaim.claimEpoch(atLeast),
+    claimEpoch: async (atLeast) => {
+      const claim = await clusterIdClaim.claimEpoch(atLeast);
+      await options.takeover.readyToSign();
+      return claim;
+    },
     policyOf: (cluster) => kubernetes.policyOf(cluster),
     clock: systemClock,
     random: systemRandom,

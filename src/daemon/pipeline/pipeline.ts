@@ -5,9 +5,11 @@ import type { TlsCredentials } from "../../grpc/tls-credentials.ts";
 import type { HealthCheck } from "../../health/health-check.ts";
 import { type ClusterChange, watchClusterChanges } from "../../kubernetes/cluster-changes.ts";
 import type { ControllerManager } from "../../kubernetes/controller-manager.ts";
+import { WatchChecks } from "../../kubernetes/informer/watch-checks.ts";
 import { type MemberView, withoutPast } from "../../model/member.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { PathView } from "../../model/path.ts";
+import type { ClusterWarning } from "../../problems/facts.ts";
 import type { Shift } from "../../resolve/report/traffic-shift.ts";
 import { servicesWithLostEndpoints } from "../../resolve/table/lost-endpoints.ts";
 import type { Table } from "../../resolve/table/table.ts";
@@ -32,6 +34,7 @@ import { ImportReporter } from "./import-reporter.ts";
 import { RestoredClusters } from "./restored-clusters.ts";
 import { StoredRecoveries } from "./stored-recoveries.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
+import { Takeover } from "./takeover.ts";
 import { TermExchange } from "./term-exchange.ts";
 import { readTranslations, withTranslatedDaemons } from "./translations.ts";
 
@@ -76,6 +79,8 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
   readonly grants: ImportGrants;
   readonly resolver: Resolver;
   readonly health: HealthCheck;
+  readonly watchChecks: WatchChecks;
+  readonly takeover: Takeover;
   /** How often traffic has moved, for the metrics. */
   readonly shifts = new Map<Shift["direction"], number>();
   readonly #options: PipelineOptions;
@@ -117,6 +122,8 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
         this.#gossip?.view.members().find((each) => each.cluster === cluster)?.lastHeardMs,
       onPeerChanged: () => this.#onMembersChanged(),
     });
+    this.watchChecks = new WatchChecks({ ...options, informers: kubernetes.informers });
+    this.takeover = new Takeover({ ...parts, resolver: this.resolver, watchChecks: this.watchChecks });
     watchClusterChanges(kubernetes, (change) => this.#onClusterChange(change));
   }
 
@@ -149,7 +156,8 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
     const controllers = this.#options.kubernetes.begin({
       store: this.store,
       resolver: this.resolver,
-      syncedClusters: this.syncedClusters,
+      gate: this.takeover.gate,
+      syncedClusters: this.takeover,
       sizes: this.resolver.memory.sizes,
       importReports: new ImportReports(this.store),
       changes: this.changes,
@@ -170,10 +178,15 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
 
   /** Must be called when this replica has become the leader, or is no longer the leader. */
   roleChanged(): void {
+    if (this.#options.replica.isLeader) this.takeover.begin();
     this.#gossip?.handle({ kind: "role" });
     this.#controllers?.leaderChanged();
     this.#importReporter.schedule();
     this.#updateMemberObjects();
+  }
+
+  warnings(): readonly ClusterWarning[] {
+    return [...this.watchChecks.warnings(), ...this.takeover.warnings()];
   }
 
   /** Ignores the states of peers from now on. The promise resolves after the last write to the Kubernetes API. */
@@ -184,6 +197,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
   }
 
   [Symbol.dispose](): void {
+    for (const part of [this.takeover, this.watchChecks]) part[Symbol.dispose]();
     const parts = [this.health, this.#terms, this.#importReporter, this.resolver, this.#resolutionLog];
     for (const part of [this.#membersTimer, this.#listWriter, this.#addressChanges, ...parts, this.changes])
       part?.[Symbol.dispose]();

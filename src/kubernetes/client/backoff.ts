@@ -1,6 +1,6 @@
 import type { Random } from "../../runtime/random.ts";
 
-interface BackoffLimits {
+export interface BackoffLimits {
   readonly initialMs: number;
   readonly maxMs: number;
 }

@@ -12,8 +12,9 @@ type Connector = BuildConnector.connector;
  * - `read`: lists, watches and single objects, over HTTP/1.1: watches that share a connection would fail together.
  * - `write`: HTTP/2 where the server offers it. PING frames then detect a dead connection while an admission webhook
  *   delays the response; TCP keepalive cannot, because it does not run while data is unacknowledged.
+ * - `single`: as `read`, but with only one connection, so that consecutive requests reach the same server behind a load balancer.
  */
-export type Purpose = "read" | "write";
+export type Purpose = "read" | "write" | "single";
 
 /** Idle connections are closed after this time, before the API server closes them after 90 s. */
 const IDLE_CONNECTION_MS = 60_000;
@@ -59,7 +60,7 @@ function throughSocks(proxy: URL, secure: Connector, limits: ClientLimits): Conn
 function poolOptions(purpose: Purpose, tls: TlsMaterial, limits: ClientLimits) {
   const isHttp2 = purpose === "write";
   return {
-    connections: limits.connections,
+    connections: purpose === "single" ? 1 : limits.connections,
     pipelining: 1,
     allowH2: isHttp2,
     h2Options: { pingInterval: limits.pingMs },
@@ -78,7 +79,25 @@ function poolOptions(purpose: Purpose, tls: TlsMaterial, limits: ClientLimits) {
   };
 }
 
-/** The connections to one server: one pool for each purpose. A change of the TLS material replaces both. */
+/** Requests that name the same object use one new connection, one after the other, and so reach the same API server. */
+export class SingleConnection implements Disposable {
+  readonly #cleanup = new DisposableStack();
+  #dispatcher: Dispatcher | undefined;
+
+  /** Connects at the first call. @throws ReferenceError if it is closed by then */
+  dispatcherIn(pools: ConnectionPools, tls: TlsMaterial): Dispatcher {
+    if (this.#dispatcher !== undefined) return this.#dispatcher;
+    this.#cleanup.defer(() => this.#dispatcher && pools.destroy(this.#dispatcher));
+    this.#dispatcher = pools.openSingle(tls);
+    return this.#dispatcher;
+  }
+
+  [Symbol.dispose](): void {
+    this.#cleanup.dispose();
+  }
+}
+
+/** The connections to one server: one shared pool for reads, and one for writes. A change of the TLS material replaces both. */
 export class ConnectionPools implements AsyncDisposable {
   readonly #create: (purpose: Purpose, tls: TlsMaterial) => Dispatcher;
   readonly #open = new Set<Dispatcher>();
@@ -101,6 +120,18 @@ export class ConnectionPools implements AsyncDisposable {
     this.#open.add(dispatcher);
     this.#current.set(purpose, dispatcher);
     return dispatcher;
+  }
+
+  /** Returns a connection that is not shared. Pass it to {@link destroy} after its last request. */
+  openSingle(tls: TlsMaterial): Dispatcher {
+    const dispatcher = this.#create("single", tls);
+    this.#open.add(dispatcher);
+    return dispatcher;
+  }
+
+  destroy(dispatcher: Dispatcher): void {
+    this.#open.delete(dispatcher);
+    void dispatcher.destroy();
   }
 
   /**

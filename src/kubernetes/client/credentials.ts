@@ -15,6 +15,8 @@ import type { AuthProvider, Impersonation } from "./kubeconfig-entries.ts";
  */
 export interface TlsMaterial {
   readonly ca?: string;
+  /** Trusts each certificate in `ca` even if it is not a root, as kubectl does. A cluster's CA can be an intermediate. */
+  readonly allowPartialTrustChain?: boolean;
   readonly cert?: string;
   readonly key?: string;
   readonly servername?: string;
@@ -231,7 +233,7 @@ async function readMaterial(account: Account, plugin: PluginMaterial): Promise<T
   const cert = (await fileOrData(user.certFile, user.certData)) ?? plugin.cert;
   const key = (await fileOrData(user.keyFile, user.keyData)) ?? plugin.key;
   return {
-    ...(ca !== undefined && { ca }),
+    ...(ca !== undefined && { ca, allowPartialTrustChain: true }),
     ...(cert !== undefined && { cert }),
     ...(key !== undefined && { key }),
     ...(cluster.tlsServerName && serverName(cluster.tlsServerName)),

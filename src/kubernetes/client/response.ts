@@ -95,8 +95,11 @@ class WholeBody implements BodyParser {
 /** Maximum length of an error text that is not JSON, such as the page of a proxy. */
 const MAX_ERROR_TEXT = 1_000;
 
-/** Reads a Retry-After header with seconds. Dates are not supported, because the API server does not use them. */
+/**
+ * Reads a Retry-After header with seconds. Dates are not supported, because the API server does not use them. Zero is ignored, so
+ * that the caller's back-off prevents a busy loop.
+ */
 function retryAfterMs(header: string | string[] | undefined, maxMs: number): number | undefined {
-  if (typeof header !== "string" || !/^\d{1,9}$/.test(header)) return undefined;
+  if (typeof header !== "string" || !/^\d{1,9}$/.test(header) || Number(header) === 0) return undefined;
   return Math.min(Number(header) * 1_000, maxMs);
 }

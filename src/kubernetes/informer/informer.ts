@@ -4,26 +4,19 @@ import { nextTurn, TURN_BUDGET_MS } from "../../runtime/event-loop.ts";
 import { LinkedAbortController } from "../../runtime/linked-abort.ts";
 import type { Random } from "../../runtime/random.ts";
 import { untilAborted } from "../../runtime/until-aborted.ts";
-import { fields, text } from "../../text/json.ts";
-import type { KubeClient } from "../client/client.ts";
-import { IdleTimeout } from "../client/idle-timeout.ts";
+import type { ApiRequest, KubeClient } from "../client/client.ts";
+import type { ApiResponse } from "../client/response.ts";
 import { type KindRef, resourceName } from "../objects/resources.ts";
+import { type ListCause, ListSchedule } from "./list-schedule.ts";
 import type { InformerState, Lister } from "./lister.ts";
 import { type Change, type ListDraft, ObjectCache } from "./object-cache.ts";
 import { type ListPages, readCachedList, readList } from "./pager.ts";
-import {
-  type End,
-  endOfError,
-  endOfErrorEvent,
-  endOfResponse,
-  isSilence,
-  retryDelayMs,
-} from "./watch-expiry-and-errors.ts";
+import { type End, endOfError, retryDelayMs } from "./watch-expiry-and-errors.ts";
 import { WATCH_LIMITS, type WatchLimits } from "./watch-limits.ts";
-import { WATCH_FAULTS, WatchLog } from "./watch-log.ts";
+import { WatchLog } from "./watch-log.ts";
 import { WatchRequests } from "./watch-requests.ts";
-import { WatchSession } from "./watch-session.ts";
 import { WatchStats } from "./watch-stats.ts";
+import { type Reopening, Watcher } from "./watcher.ts";
 
 export interface KindOptions {
   /** Requests only metadata (PartialObjectMetadata). */
@@ -57,8 +50,6 @@ export type ChangeHandler<T> = (key: string, next: T | undefined, previous: T | 
  * starting API server may send a few.
  */
 const FORBIDDEN_LISTS = 3;
-/** An event that arrives within this time after a watch starts counts as an event that the previous watch missed. */
-const REPLAY_MS = 250;
 
 /**
  * Caches all objects of one kind with a list and a watch, like client-go's reflector and informer. The constructor starts the
@@ -71,6 +62,8 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
   readonly stats: WatchStats;
   readonly #log: WatchLog;
   readonly #requests: WatchRequests;
+  readonly #schedule: ListSchedule;
+  readonly #watcher: Watcher;
   readonly #closed = new AbortController();
   readonly #synced = Promise.withResolvers<void>();
   readonly #changeHandlers: ChangeHandler<T>[] = [];
@@ -80,25 +73,34 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
   #state: InformerState = "unknown";
   /** API version of the last complete list. */
   #listedVersion: string | undefined;
-  #nextPeriodicListMs = 0;
   #lastEnd: End | undefined;
-  #needsList = true;
-  #isPeriodicList = false;
+  #isListing = false;
   /** Failures since the last successful watch. */
   #failures = 0;
   /** Consecutive lists with status 403. */
   #forbiddenLists = 0;
+  #listTimer: Disposable | undefined;
   #backoffTimer = new AbortController();
-  #stopWatch: (end: End) => void = () => {};
 
   constructor(options: InformerOptions<T>) {
     this.#options = options;
     this.#limits = { ...WATCH_LIMITS, ...options.limits };
     this.stats = new WatchStats(options.kind.versions[0]);
     this.#cache = new ObjectCache((raw) => options.decode(raw));
-    this.#log = new WatchLog(options);
+    this.#log = new WatchLog(options, this.stats);
     this.#requests = new WatchRequests({ ...options, ...this.#limits });
-    this.#removeHealthListener = options.client.health.onRecovery(() => this.#restart());
+    this.#schedule = new ListSchedule(options.clock, options.random, this.#limits);
+    this.#watcher = new Watcher({
+      ...options,
+      limits: this.#limits,
+      cache: this.#cache,
+      stats: this.stats,
+      log: this.#log,
+      requests: this.#requests,
+      signal: this.#closed.signal,
+      apply: (type, object) => this.#catchErrors(() => this.#apply(type, object)),
+    });
+    this.#removeHealthListener = options.client.health.onRecovery(() => this.#onRecovery());
     this.#running = this.#run();
   }
 
@@ -113,6 +115,11 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
   /** The resource version up to which the cache is complete. Empty before the first list. */
   get position(): string {
     return this.#cache.position;
+  }
+
+  /** Whether a list is running, or must succeed before the next watch. */
+  get isListing(): boolean {
+    return this.#isListing || this.#schedule.isRequired;
   }
 
   get size(): number {
@@ -142,6 +149,34 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
     this.#backoffTimer.abort();
   }
 
+  /** Requests a list of one item, whose resource version is the current one of this kind. */
+  readNewest(
+    signal: AbortSignal,
+    options: Pick<ApiRequest, "connection" | "timeoutMs">,
+  ): Promise<ApiResponse> {
+    const request = this.#requests.newest(this.stats.version, signal);
+    return this.#options.client.request({ method: "GET", ...request, ...options });
+  }
+
+  /** Continues the watch on a connection that is known to work. See {@link Watcher.reopen}. */
+  reopen(reopening: Reopening): Promise<boolean> {
+    const reopened = this.#watcher.reopen(reopening);
+    // Another connection helps only if the last one has failed, not if the server has refused the request.
+    if (this.#lastEnd?.reason === "unavailable") this.#backoffTimer.abort();
+    return reopened;
+  }
+
+  /**
+   * Lists again, because etcd was restored from a backup.
+   * @param isReported whether the restore is reported as a fault of this kind
+   */
+  restored(isReported: boolean): void {
+    if (isReported) this.#log.fault("restored");
+    this.#schedule.isRequired = true;
+    this.#watcher.stop({ reason: "restored", relist: true });
+    this.retryNow();
+  }
+
   /**
    * Resolves when the state is no longer `unknown`.
    * @throws the signal's reason when aborted, AbortError when closed
@@ -160,10 +195,17 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
   }
 
   /** Lists again after an outage, because the API server may have been restored from a backup. */
-  #restart(): void {
-    this.#needsList = true;
-    this.#stopWatch({ reason: "away", relist: true });
+  #onRecovery(): void {
+    this.#schedule.outageEnded();
+    // If the list is postponed, a new watch continues at once: the outage may have broken the old connection silently.
+    this.#watcher.stop({ reason: "away", relist: false });
     this.retryNow();
+  }
+
+  #stopWatchAtNextList(): void {
+    const { cause, inMs } = this.#schedule.next;
+    if (inMs > 0) this.#listTimer = this.#options.clock.setTimer(inMs, () => this.#stopWatchAtNextList());
+    else this.#watcher.stop({ reason: cause, relist: false });
   }
 
   async #run(): Promise<void> {
@@ -177,28 +219,34 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
   }
 
   async #listAndWatch(): Promise<End> {
-    while (this.#needsList) {
-      const end = await this.#listIfNeeded();
+    for (let cause = this.#schedule.take(); cause !== undefined; cause = this.#schedule.take()) {
+      const end = await this.#listFor(cause);
       if (end !== undefined) return end;
     }
-    return this.#watch().catch(endOfError);
+    const watching = this.#watcher.run();
+    this.#stopWatchAtNextList();
+    const { end, hasSucceeded } = await watching;
+    this.#listTimer?.[Symbol.dispose]();
+    if (hasSucceeded) this.#failures = 0;
+    return end;
   }
 
   /** @returns undefined when a watch can start */
-  async #listIfNeeded(): Promise<End | undefined> {
-    const isPeriodic = this.#isPeriodicList;
-    this.#isPeriodicList = false;
-    this.#needsList = false;
-    const end = await this.#list(isPeriodic).catch(endOfError);
+  async #listFor(cause: ListCause): Promise<End | undefined> {
+    const startedMs = this.#options.clock.now();
+    this.#isListing = true;
+    const end = await this.#list(cause === "periodic").catch(endOfError);
+    this.#isListing = false;
+    if (end === undefined && cause !== "periodic") this.stats.listedAtMs = startedMs;
     if (end === undefined || this.#closed.signal.aborted) return end;
-    if (isPeriodic && end.reason !== "absent") {
-      // Only the periodic list has failed, so the watch can continue.
+    if (cause !== "required" && end.reason !== "absent") {
+      // This list was only a precaution, so the watch can continue.
       this.stats.countRestart(end.reason);
       this.#logProblem(end);
-      this.#scheduleList();
+      this.#schedule.failed(cause, end.retryAfterMs);
       return undefined;
     }
-    this.#needsList = true;
+    this.#schedule.isRequired = true;
     this.#forbiddenLists = end.reason === "forbidden" ? this.#forbiddenLists + 1 : 0;
     if (end.reason === "absent") this.#setState("absent");
     else if (this.#isForbidden()) this.#setState("forbidden");
@@ -218,8 +266,7 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
   #recordEnd(end: End): number {
     this.stats.countRestart(end.reason);
     this.#lastEnd = end;
-    this.#needsList ||= end.relist;
-    this.#isPeriodicList ||= end.reason === "periodic";
+    this.#schedule.isRequired ||= end.relist;
     this.#logProblem(end);
     // After a watch with status 404, list at once to find out whether the kind still exists.
     if (end.reason === "absent") return this.#state === "absent" ? this.#limits.absentRetryMs : 0;
@@ -234,11 +281,6 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
     this.stats.problem = end.problem;
     this.stats.isForbidden = end.status === 403;
     this.#log.problem(end, this.#failures === 0, this.size);
-  }
-
-  #reportFault(fault: keyof typeof WATCH_FAULTS): void {
-    this.stats.fault = { message: WATCH_FAULTS[fault], atMs: this.#options.clock.wall() };
-    this.#log.fault(WATCH_FAULTS[fault]);
   }
 
   async #backOff(ms: number): Promise<void> {
@@ -299,77 +341,20 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
       await nextTurn();
       untilMs = clock.now() + TURN_BUDGET_MS;
     }
-    if (draft.repaired > 0) this.#reportFault("lost");
+    if (draft.repaired > 0) this.#log.fault(this.#lastEnd?.reason === "restored" ? "restored" : "lost");
     if (this.#state === "synced" && this.#lastEnd) this.#log.listedAgain(this.#lastEnd, count, this.size);
     this.#listedVersion = version;
     this.stats.lists += 1;
     this.stats.lastHeardMs = this.#options.clock.now();
-    this.#scheduleList();
+    this.#schedule.listed();
     this.#setState("synced");
-  }
-
-  /** Schedules the next periodic list. The interval varies by 10 %, so that the lists of different kinds do not coincide. */
-  #scheduleList(): void {
-    const { clock, random } = this.#options;
-    this.#nextPeriodicListMs = clock.now() + this.#limits.relistMs * (0.9 + 0.2 * random());
-  }
-
-  async #watch(): Promise<End> {
-    const { clock, client } = this.#options;
-    const session = new WatchSession();
-    this.#stopWatch = (end) => session.stop(end);
-    const stopIdle = () => session.stop({ reason: "idle", relist: false });
-    const stopForList = () => session.stop({ reason: "periodic", relist: true });
-    using idleTimeout = new IdleTimeout(clock, this.#limits.idleMs, stopIdle);
-    using _listTimer = new IdleTimeout(clock, this.#nextPeriodicListMs - clock.now(), stopForList);
-    try {
-      const signal = AbortSignal.any([this.#closed.signal, session.signal]);
-      const request = this.#requests.watch(this.stats.version, this.#cache.position, signal);
-      const onEvent = (event: unknown) => {
-        idleTimeout.restart();
-        if (!request.signal.aborted) this.#onEvent(event, session);
-      };
-      const response = await client.watch(request, onEvent, () => this.#onOpen(session));
-      if (session.end !== undefined) return session.end;
-      if (response.status === 200) return session.ended(clock.now());
-      const end = endOfResponse(response);
-      // If only the watch is forbidden, list again after each back-off, so that the cache is still updated.
-      return end.reason === "forbidden" ? { ...end, relist: true } : end;
-    } catch (cause) {
-      if (session.end === undefined) throw cause;
-      return session.end;
-    } finally {
-      if (session.hasSucceeded(clock.now())) this.#failures = 0;
-    }
-  }
-
-  #onOpen(session: WatchSession): void {
-    session.openedMs = this.#options.clock.now();
-    this.stats.watches += 1;
-    this.stats.problem = undefined;
-  }
-
-  #onEvent(event: unknown, session: WatchSession): void {
-    const { type, object } = fields(event);
-    session.eventCount += 1;
-    this.stats.lastHeardMs = this.#options.clock.now();
-    if (type === "BOOKMARK") {
-      this.stats.bookmarks += 1;
-      this.#cache.advance(text(fields(fields(object).metadata).resourceVersion));
-    } else if (type === "ERROR") {
-      session.stop(endOfErrorEvent(object));
-    } else if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") {
-      const isReplayed = this.stats.lastHeardMs - (session.openedMs ?? 0) < REPLAY_MS;
-      if (isReplayed && isSilence(this.#lastEnd)) this.#reportFault("stalled");
-      this.#catchErrors(() => this.#apply(type, object));
-    }
   }
 
   #apply(type: "ADDED" | "MODIFIED" | "DELETED", object: unknown): void {
     const changes = this.#cache.apply(type, object);
     if (changes === undefined) {
       this.stats.staleEvents += 1;
-      this.#reportFault("stale");
+      this.#log.fault("stale");
     }
     for (const change of changes ?? []) this.#report(change);
   }

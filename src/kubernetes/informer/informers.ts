@@ -62,7 +62,19 @@ interface InformersOptions {
 /** The properties and methods of an informer that do not depend on the type of its objects. */
 export type AnyInformer = Pick<
   Informer<unknown>,
-  "kind" | "state" | "size" | "stats" | "onState" | "retryNow" | "waitForSync" | typeof Symbol.asyncDispose
+  | "kind"
+  | "state"
+  | "size"
+  | "stats"
+  | "onState"
+  | "retryNow"
+  | "position"
+  | "isListing"
+  | "readNewest"
+  | "reopen"
+  | "restored"
+  | "waitForSync"
+  | typeof Symbol.asyncDispose
 >;
 
 /** The informers of all kinds, each for all namespaces. Add handlers right after creation, or they miss the first changes. */

@@ -182,6 +182,10 @@ export function isOlder(a: string, b: string): boolean {
   return a.length === b.length ? a < b : a.length < b.length;
 }
 
+export function hasReached(position: string, version: string): boolean {
+  return position === version || isOlder(version, position);
+}
+
 /** Compares objects, but ignores the resource version: it also changes when a field changes that is not cached. */
 function isSameContent(a: unknown, b: unknown): boolean {
   return isDeepStrictEqual(withoutVersion(a), withoutVersion(b));

@@ -24,6 +24,8 @@ export type RestartReason =
   | "refused"
   /** The server is available again after an outage. */
   | "away"
+  /** The resource version of the server is older than that of the cache. */
+  | "restored"
   /** Periodic list, to find events that the watch has missed. */
   | "periodic";
 
@@ -60,7 +62,7 @@ export function endOfErrorEvent(object: unknown): End {
     ...end,
     relist: end.reason !== "throttled",
     problem: `ERROR event ${JSON.stringify(code ?? null)}: ${text(message)}`,
-    ...(typeof seconds === "number" && seconds > 0 && { retryAfterMs: Math.min(seconds, 300) * 1_000 }),
+    ...(typeof seconds === "number" && seconds >= 1 && { retryAfterMs: Math.min(seconds, 300) * 1_000 }),
   };
 }
 

@@ -4,6 +4,7 @@ import type { KubeClient } from "../client/client.ts";
 import { type KindRef, resourceName } from "../objects/resources.ts";
 import type { InformerState } from "./lister.ts";
 import type { End } from "./watch-expiry-and-errors.ts";
+import type { WatchStats } from "./watch-stats.ts";
 
 interface WatchLogOptions {
   readonly log: Logger;
@@ -16,19 +17,23 @@ interface WatchLogOptions {
 const REPEAT_MS = 60_000;
 
 /** Faults of a watch, each with advice for the administrator. The informer recovers from all of them automatically. */
-export const WATCH_FAULTS = {
+const WATCH_FAULTS = {
   stalled:
     "the connection stayed open but delivered no events, and was replaced; check load balancers and firewalls in front of the API server",
   stale: "it sent repeated or outdated events, which were ignored; check etcd and the API servers",
+  restored:
+    "the resource version went back, so all objects were listed again; check whether etcd was restored",
   lost: "it lost events, which a later list found; check etcd and the API servers",
 } as const;
 
 export class WatchLog {
   readonly #options: WatchLogOptions;
+  readonly #stats: WatchStats;
   #last = { problem: "", atMs: 0 };
   #lastFault = { message: "", atMs: 0 };
 
-  constructor(options: WatchLogOptions) {
+  constructor(options: WatchLogOptions, stats: WatchStats) {
+    this.#stats = stats;
     this.#options = options;
   }
 
@@ -45,8 +50,11 @@ export class WatchLog {
     log.warn({ kind: resourceName(kind), reason, problem, known }, "Kubernetes list or watch failed");
   }
 
-  fault(message: string): void {
+  /** Logs a fault, and records it for `/status`. */
+  fault(fault: keyof typeof WATCH_FAULTS): void {
     const { log, kind, clock } = this.#options;
+    const message = WATCH_FAULTS[fault];
+    this.#stats.fault = { message, atMs: clock.wall() };
     if (this.#lastFault.message === message && clock.now() - this.#lastFault.atMs < REPEAT_MS) return;
     this.#lastFault = { message, atMs: clock.now() };
     log.warn({ kind: resourceName(kind), detail: message }, "Kubernetes watch was unreliable");

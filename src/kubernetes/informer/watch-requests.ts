@@ -26,10 +26,20 @@ export class WatchRequests {
     return this.#request(version, query, "List", signal);
   }
 
+  /** A consistent list of one object's metadata, which has the current resource version of this kind. */
+  newest(version: string, signal: AbortSignal): StreamRequest {
+    return { ...this.list(version, { limit: "1" }, signal), accept: metadataType("List") };
+  }
+
   /** @param resourceVersion the watch reports only changes after this version */
-  watch(version: string, resourceVersion: string, signal: AbortSignal): StreamRequest {
+  watch(
+    version: string,
+    resourceVersion: string,
+    signal: AbortSignal,
+    timeoutSeconds?: number,
+  ): StreamRequest {
     const { minWatchSeconds, maxWatchSeconds, random } = this.#options;
-    const seconds = minWatchSeconds + random() * (maxWatchSeconds - minWatchSeconds);
+    const seconds = timeoutSeconds ?? minWatchSeconds + random() * (maxWatchSeconds - minWatchSeconds);
     const query = {
       resourceVersion,
       allowWatchBookmarks: "true",
@@ -40,12 +50,15 @@ export class WatchRequests {
 
   #request(version: string, query: Query, suffix: "List" | "", signal: AbortSignal): StreamRequest {
     const { kind, namespace, metadataOnly, fieldSelector } = this.#options;
-    const metadata = `application/json;as=PartialObjectMetadata${suffix};g=meta.k8s.io;v=v1,application/json`;
     return {
       path: collectionPath(kind, version, namespace),
       query: { ...(fieldSelector && { fieldSelector }), ...query },
-      ...(metadataOnly && { accept: metadata }),
+      ...(metadataOnly && { accept: metadataType(suffix) }),
       signal,
     };
   }
+}
+
+function metadataType(suffix: "List" | ""): string {
+  return `application/json;as=PartialObjectMetadata${suffix};g=meta.k8s.io;v=v1,application/json`;
 }

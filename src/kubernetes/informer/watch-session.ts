@@ -19,6 +19,11 @@ export class WatchSession {
     this.#stopped.abort();
   }
 
+  /** Stops the watch without an {@link end}, because another one continues it. */
+  replace(): void {
+    this.#stopped.abort();
+  }
+
   /** Returns the result of a watch that the server ended. */
   ended(nowMs: number): End {
     const isShort = nowMs - (this.openedMs ?? nowMs) < MIN_WATCH_MS;

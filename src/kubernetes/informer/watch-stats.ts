@@ -16,6 +16,8 @@ export class WatchStats {
   handlerErrors = 0;
   /** Monotonic time of the last list, event or bookmark. */
   lastHeardMs: number | undefined;
+  /** Monotonic time at which the last complete list began. Periodic lists do not count: they may come from an outdated cache. */
+  listedAtMs = Number.NEGATIVE_INFINITY;
   /** The last problem; undefined once a watch is accepted again. */
   problem: string | undefined;
   /** Whether the last problem was a missing permission. */

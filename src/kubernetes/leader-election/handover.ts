@@ -27,6 +27,8 @@ export type ReplicaContacts = Pick<Contacts, keyof Contacts>;
  * All times are monotonic.
  */
 export class Handover {
+  /** Whether this replica had a working session with the last other leader at its last renewal. */
+  wasConnected = false;
   readonly #identity: string;
   readonly #contacts: ReplicaContacts;
   #holder = "";
@@ -56,6 +58,8 @@ export class Handover {
       this.#markedSinceMs = undefined;
     }
     this.#holder = holder;
+    if (holder === "") this.wasConnected &&= !isAfterGap;
+    else if (holder !== this.#identity) this.wasConnected = nowMs < (this.#leaderLateAtMs ?? nowMs);
     this.#expiresAtMs = nowMs + durationMs;
     const { hasPeers } = this.#contacts;
     const isDisconnected = this.#isDisconnected;

@@ -38,6 +38,8 @@ export interface ApiContext {
   readonly groupedLog: GroupedLog;
 }
 
+export type ExportOutput = Pick<Store, "publish" | "retract">;
+
 /** The parts of the daemon from which the controllers read, and to which they publish. */
 export interface Sources {
   readonly store: Pick<
@@ -50,6 +52,8 @@ export interface Sources {
     | "applyLimits"
     | "leftOutReason"
   >;
+  /** The `ExportGate`. Without it, exports go directly to the store. */
+  readonly gate?: ExportOutput & { readonly waiting: ReadonlySet<string> };
   /** `table` has the imported services. The resolver replaces the table with each change. */
   readonly resolver: { readonly table: Pick<Table, "get" | "values"> };
   /** A cluster has synced if all its exports are known. Objects imported from a cluster that has not synced are not deleted. */

@@ -604,7 +604,7 @@ test("Informer calls the other handlers when one throws", async () => {
 });
 
 test("Informer finds missed events by a list every 30 minutes, and counts them", async () => {
-  await withInformer({}, async ({ api, clock, informer }) => {
+  await withInformer({ limits: { idleMs: 3_600_000 } }, async ({ api, clock, informer }) => {
     api.put("cart", 1);
     api.loseNext = true;
     api.put("cart", 2);

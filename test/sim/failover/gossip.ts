@@ -56,6 +56,9 @@ export class ScriptedGossip implements Members {
   /** When the last message of a member arrived. A world can replace this function. */
   lastHeardMsOf = ({ verdict, record }: MemberView): number | undefined =>
     verdict === "connected" && record?.checkAddresses ? this.#clock.wall() : undefined;
+  /** A world with several replicas lets only the leader sign. */
+  maySign = true;
+  afterSigning = (): void => {};
   readonly #clock: Clock;
   #own: MemberRecord;
   readonly #store: Store;
@@ -126,12 +129,13 @@ export class ScriptedGossip implements Members {
   }
 
   #sign(): void {
-    if (!this.#store.hasUnflushed) return;
+    if (!this.maySign || !this.#store.hasUnflushed) return;
     this.#log = undefined;
     this.#onSigned(
       this.#store.flushOwn(FIRST, () => headOf(this.#own)),
       [],
     );
+    this.afterSigning();
   }
 }
 

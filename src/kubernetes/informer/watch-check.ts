@@ -1,0 +1,145 @@
+import type { Clock } from "../../runtime/clock.ts";
+import { LinkedAbortController } from "../../runtime/linked-abort.ts";
+import { fields, text } from "../../text/json.ts";
+import type { ApiHealth } from "../client/api-health.ts";
+import { CLIENT_LIMITS } from "../client/client-limits.ts";
+import { SingleConnection } from "../client/connection-pool.ts";
+import type { AnyInformer } from "./informers.ts";
+import { hasReached, isOlder } from "./object-cache.ts";
+import { Pacer } from "./pacer.ts";
+import { type End, endOfError, endOfResponse } from "./watch-expiry-and-errors.ts";
+
+interface WatchCheckOptions {
+  readonly informer: AnyInformer;
+  readonly health: ApiHealth;
+  readonly clock: Clock;
+  /** Called when the resource version went back for the first time since the last successful check. */
+  onRestore(): void;
+}
+
+type Failure = Pick<End, "problem" | "retryAfterMs">;
+
+/** Time for a working watch to deliver the events that are on their way. */
+const GRACE_MS = 1_000;
+/** A new leader soon tries another connection, because a load balancer may have chosen a server that hangs. */
+const FIRST_PROOF_TIMEOUT_MS = 2_000;
+const REOPEN_TIMEOUT_MS = 15_000;
+const RETRY_PAUSES = { initialMs: 500, maxMs: 30_000 };
+/** Pauses between lists while the version keeps going back, as behind a proxy that caches responses. */
+const RELIST_PAUSES = { initialMs: 10_000, maxMs: 300_000 };
+/** Failures are reported if no check succeeds for this time after the first one. */
+const LASTING_MS = 20_000;
+
+/**
+ * Checks that the cache of one kind is current, and repeats the check until it succeeds. It reads the kind's resource version on a
+ * new connection. A watch that has not reached this version is either quiet or broken. Both look the same, so the watch moves to
+ * that connection, whose server has just shown that it reaches etcd.
+ */
+export class WatchCheck implements Disposable {
+  isReopening = false;
+  /** When the last successful check of {@link prove} began (monotonic). The cache has all changes from before this time. */
+  provenAtMs = Number.NEGATIVE_INFINITY;
+  readonly #options: WatchCheckOptions;
+  readonly #relists = new Pacer(RELIST_PAUSES);
+  #running: AbortController | undefined;
+  #failures: { readonly sinceMs: number; readonly problem: string } | undefined;
+
+  constructor(options: WatchCheckOptions) {
+    this.#options = options;
+  }
+
+  /** Why the last check has failed, if checks keep failing. */
+  get lastingProblem(): string | undefined {
+    if (this.#failures === undefined) return undefined;
+    const { sinceMs, problem } = this.#failures;
+    return this.#options.clock.now() - sinceMs >= LASTING_MS ? problem : undefined;
+  }
+
+  /** Starts a check, unless one is running. */
+  start(): void {
+    if (this.#running === undefined) void this.#repeat(false);
+  }
+
+  /** Starts a new check, which succeeds only when all missed events are in the cache. */
+  prove(): void {
+    this.#running?.abort();
+    void this.#repeat(true);
+  }
+
+  [Symbol.dispose](): void {
+    this.#running?.abort();
+  }
+
+  async #repeat(isProof: boolean): Promise<void> {
+    const { informer, health, clock } = this.#options;
+    this.#running = new AbortController();
+    const { signal } = this.#running;
+    const retries = new Pacer(RETRY_PAUSES);
+    let timeoutMs = isProof ? FIRST_PROOF_TIMEOUT_MS : CLIENT_LIMITS.requestTimeoutMs;
+    while (informer.state === "synced") {
+      // An outage has its own problem.
+      if (health.isDown) this.#failures = undefined;
+      while (health.isDown && !signal.aborted) await clock.sleep(CLIENT_LIMITS.probeMs, signal);
+      if (signal.aborted) return;
+      const startedMs = clock.now();
+      const failure = await this.#check(isProof, timeoutMs, signal).catch(endOfError);
+      if (signal.aborted) return;
+      if (failure === undefined) {
+        if (isProof) this.provenAtMs = startedMs;
+        this.#relists.reset();
+        break;
+      }
+      const { sinceMs = clock.now() } = this.#failures ?? {};
+      this.#failures = { sinceMs, problem: failure.problem ?? "" };
+      retries.record(clock.now());
+      await clock.sleep(Math.max(retries.nextMs - clock.now(), failure.retryAfterMs ?? 0), signal);
+      if (signal.aborted) return;
+      timeoutMs = CLIENT_LIMITS.requestTimeoutMs;
+    }
+    this.#failures = undefined;
+    this.#running = undefined;
+  }
+
+  async #check(isProof: boolean, timeoutMs: number, signal: AbortSignal): Promise<Failure | undefined> {
+    const { informer, clock } = this.#options;
+    // Read the position first: the watch can overtake the response, which would look like a restore.
+    const { position } = informer;
+    const { lists } = informer.stats;
+    using unused = new DisposableStack();
+    const connection = unused.use(new SingleConnection());
+    const response = await informer.readNewest(signal, { connection, timeoutMs });
+    // After status 404, the new watch finds out whether the kind was removed.
+    if (response.status !== 200 && response.status !== 404) return endOfResponse(response);
+    const version = text(fields(fields(response.body).metadata).resourceVersion);
+    if (isOlder(version, position)) {
+      if (!informer.isListing && informer.stats.lists === lists) this.#relist();
+      return { problem: `the resource version went back from ${position} to ${version}` };
+    }
+    if (!isProof && !hasReached(informer.position, version)) await clock.sleep(GRACE_MS, signal);
+    signal.throwIfAborted();
+    if (hasReached(informer.position, version)) return undefined;
+    using wait = new LinkedAbortController(signal);
+    using _timer = clock.setTimer(REOPEN_TIMEOUT_MS, () => wait.abort());
+    unused.move();
+    const isOverdue = !isProof && informer.position === position;
+    this.isReopening = true;
+    const isReopened = await informer.reopen({
+      connection,
+      version,
+      isOverdue,
+      awaitsEvents: isProof,
+      signal: wait.signal,
+    });
+    this.isReopening = false;
+    return isReopened ? undefined : { problem: informer.stats.problem ?? "a new watch did not catch up" };
+  }
+
+  #relist(): void {
+    const { informer, clock } = this.#options;
+    if (clock.now() < this.#relists.nextMs) return;
+    const isFirst = !Number.isFinite(this.#relists.nextMs);
+    this.#relists.record(clock.now());
+    informer.restored(true);
+    if (isFirst) this.#options.onRestore();
+  }
+}
