@@ -1,10 +1,10 @@
-import { globSync, readFileSync } from "node:fs";
+import { globSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseAllDocuments, stringify } from "yaml";
 import type { Authority } from "../../../../src/certificates/authority.ts";
 import { DAEMON_HTTP_PORT, GOSSIP_PORT, trustSettings } from "../../harness/daemon.ts";
 import type { Site } from "../../harness/site.ts";
-import { type ClusterPlan, type NodePlan, planCluster, UPSTREAM_ADDRESS } from "../../harness/topology.ts";
+import { type ClusterPlan, type NodePlan, planCluster } from "../../harness/topology.ts";
 import type { ApiClient, KubeObject } from "../../support/api-client.ts";
 import { waitFor } from "../../wait.ts";
 import { Mirror } from "../judge/mirror.ts";
@@ -45,7 +45,10 @@ export async function startCluster(site: Site, options: ClusterOptions): Promise
     apiVersion: "v1",
     kind: "Node",
     metadata: { name: site.plan.nodes[0].name },
-    status: { conditions: [{ type: "Ready", status: "True" }] },
+    status: {
+      addresses: [{ type: "InternalIP", address: site.address }],
+      conditions: [{ type: "Ready", status: "True" }],
+    },
   };
   const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: NAMESPACE } };
   for (const object of [...readManifests(), node, namespace]) await createObject(controlPlane.api, object);
@@ -95,11 +98,12 @@ async function startReplicas(
   options: ClusterOptions,
 ): Promise<readonly Replica[]> {
   const nodes = daemonNodes(site.plan);
-  const token = await waitFor("the daemon's token", () => requestToken(api), PATIENCE);
+  const runFolder = await writeServiceAccount(site, api);
   const shared = {
     clusterId: site.plan.id,
     ...(await trustSettings(site, nodes, options.authority)),
     status: { listen: `:${DAEMON_HTTP_PORT}` },
+    dns: { forwardingCheck: { mode: "off" } },
     checks: { advertise: addressesOf(nodes, CHECK_PORT) },
     gossip: {
       advertise: addressesOf(nodes, GOSSIP_PORT),
@@ -109,16 +113,23 @@ async function startReplicas(
   return Promise.all(
     nodes.map(async (node) => {
       const balancer = await Balancer.start(first);
-      const kubeconfig = site.kubeconfigFor(token, `https://${UPSTREAM_ADDRESS}:${balancer.port}`);
       const settings = {
         ...shared,
-        kubernetes: { kubeconfig: site.write(`${node.name}.kubeconfig`, kubeconfig) },
         replica: { name: node.name, addresses: addressesOf(nodes, GOSSIP_PORT) },
       };
       const configFile = site.write(`${node.name}.yaml`, stringify(settings));
-      return new Replica({ site, node, balancer, configFile, main: options.daemonMain });
+      return new Replica({ site, node, balancer, configFile, runFolder, main: options.daemonMain });
     }),
   );
+}
+
+/** @returns the folder that stands for a pod's /var/run */
+async function writeServiceAccount(site: Site, api: ApiClient): Promise<string> {
+  const folder = "run/secrets/kubernetes.io/serviceaccount";
+  mkdirSync(join(site.folder, folder), { recursive: true });
+  site.write(`${folder}/token`, await waitFor("the daemon's token", () => requestToken(api), PATIENCE));
+  site.write(`${folder}/ca.crt`, site.caPem);
+  return join(site.folder, "run");
 }
 
 async function requestToken(api: ApiClient): Promise<string> {

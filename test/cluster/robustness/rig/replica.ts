@@ -4,7 +4,7 @@ import { NODE_FLAGS } from "../../../../src/demo/daemon-process.ts";
 import { run } from "../../commands.ts";
 import { DAEMON_DNS_PORT, DAEMON_HTTP_PORT, daemonEnvironment } from "../../harness/daemon.ts";
 import type { Site } from "../../harness/site.ts";
-import type { NodePlan } from "../../harness/topology.ts";
+import { type NodePlan, UPSTREAM_ADDRESS } from "../../harness/topology.ts";
 import type { Answer } from "../judge/views.ts";
 import type { Balancer } from "./balancer.ts";
 import { Program } from "./program.ts";
@@ -16,6 +16,8 @@ interface ReplicaOptions {
   readonly node: NodePlan;
   readonly balancer: Balancer;
   readonly configFile: string;
+  /** Has the service account. The daemon sees this folder as /var/run. */
+  readonly runFolder: string;
   readonly main: string;
 }
 
@@ -28,7 +30,10 @@ interface Status {
   }[];
 }
 
-/** A daemon on a node of its own, which reaches the API servers through its own balancer. */
+/**
+ * A daemon on a node of its own, which reaches the API servers through its own balancer. It has the environment of a pod, so it
+ * checks pods and nodes. All their addresses are in the plan's network namespaces, which have no link to the machine's network.
+ */
 export class Replica {
   readonly name: string;
   readonly address: string;
@@ -42,7 +47,7 @@ export class Replica {
   readonly #resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 1 });
   #readyPid: number | undefined;
 
-  constructor({ site, node, balancer, configFile, main }: ReplicaOptions) {
+  constructor({ site, node, balancer, configFile, runFolder, main }: ReplicaOptions) {
     this.name = node.name;
     this.address = node.addresses[0]!;
     this.balancer = balancer;
@@ -53,14 +58,23 @@ export class Replica {
       name: "daemon",
       node,
       stopSignal: "SIGTERM",
-      environment: daemonEnvironment(site),
+      environment: {
+        ...daemonEnvironment(site),
+        KUBERNETES_SERVICE_HOST: UPSTREAM_ADDRESS,
+        KUBERNETES_SERVICE_PORT: String(balancer.port),
+      },
     } as const;
+    const inPod = ["--mount", "sh", "-c", 'mount --bind "$0" /var/run && exec "$@"', runFolder];
     this.program = new Program(
       (onUnexpectedExit) =>
-        site.start(process.execPath, [...NODE_FLAGS, this.main, "--config", configFile], {
-          ...options,
-          onUnexpectedExit,
-        }),
+        site.start(
+          "unshare",
+          [...inPod, process.execPath, ...NODE_FLAGS, this.main, "--config", configFile],
+          {
+            ...options,
+            onUnexpectedExit,
+          },
+        ),
       (text) => this.exits.push(text),
     );
   }
