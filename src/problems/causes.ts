@@ -69,6 +69,7 @@ const RULES: readonly Rule[] = [
     ],
     scope: "always",
   },
+  { causes: ["KindNotWatched"], consequences: ["WatchUnconfirmed"], scope: "always" },
   {
     causes: ["ImportRefused"],
     consequences: ["WrongEndpoints", "EndpointsMissing", "ObjectDeleted"],

@@ -3,7 +3,7 @@ import { isOlder } from "../../kubernetes/informer/object-cache.ts";
 import type { WatchChecks } from "../../kubernetes/informer/watch-checks.ts";
 import { resourceName } from "../../kubernetes/objects/resources.ts";
 import { type Confirmations, ExportGate } from "../../kubernetes/service-export/export-gate.ts";
-import type { ClusterId } from "../../model/names.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { ClusterWarning } from "../../problems/facts.ts";
 import type { Store } from "../../store/store.ts";
 import { listText } from "../../text/printable.ts";
@@ -50,7 +50,7 @@ export class Takeover implements Confirmations, Disposable {
     this.#createdAtMs = options.clock.now();
     this.gate = new ExportGate(options.store, options.kubernetes.informers);
     options.store.succession.onLogReceived = () => {
-      if (this.#unconfirmed.size > 0) this.gate.close(this);
+      if (this.#unconfirmed.size > 0) this.#evaluate(this.gate.close(this));
     };
   }
 
@@ -150,7 +150,7 @@ export class Takeover implements Confirmations, Disposable {
       const confirmed = this.gate.sources.filter((informer) => this.isConfirmed(informer));
       const progress = confirmed.length + Number(this.isOverdue);
       if (this.#unconfirmed.size === 0) this.gate.open();
-      if (progress > lastProgress) this.#evaluateWaiting();
+      if (progress > lastProgress) this.#evaluate([...this.gate.waiting]);
       else if (this.#unconfirmed.size === 0 && this.#ownExports === "known") return;
       else if ([exports, services, slices].every((each) => confirmed.includes(each)))
         await this.#trustOwnExports(signal);
@@ -159,10 +159,8 @@ export class Takeover implements Confirmations, Disposable {
     }
   }
 
-  #evaluateWaiting(): void {
-    // Each evaluation can add its export to the set again, so iterate over a copy.
-    for (const service of new Set(this.gate.waiting))
-      this.#options.kubernetes.controllers?.exports.queue.add(service);
+  #evaluate(services: Iterable<ServiceName>): void {
+    for (const service of services) this.#options.kubernetes.controllers?.exports.queue.add(service);
   }
 
   /** The missed exports must first pass the queue and the resolver. */

@@ -1,3 +1,4 @@
+import { DaemonError } from "../../model/errors.ts";
 import { nameOf, type ServiceName } from "../../model/names.ts";
 import type { ServiceExportState, ServiceRecord } from "../../model/record.ts";
 import type { OutdatedParts } from "../../store/own-records.ts";
@@ -41,13 +42,18 @@ export class ExportGate {
     return [exports, services, slices, nodes, namespaces, members];
   }
 
-  /** Continues with what the previous leader has published last. Must be called again if more of its log arrives. */
-  close(confirmations: Confirmations): void {
+  /**
+   * Continues with what the previous leader has published last. Must be called again if more of its log arrives.
+   * @returns the exports that were taken from that log
+   */
+  close(confirmations: Confirmations): Iterable<ServiceName> {
     this.#confirmations = confirmations;
-    for (const [service, parts] of this.#store.succession.adoptLogged()) {
+    const adopted = this.#store.succession.adoptLogged();
+    for (const [service, parts] of adopted) {
       this.#outdated.set(service, { ...this.#outdated.get(service), ...parts });
       this.waiting.add(service);
     }
+    return adopted.keys();
   }
 
   open(): void {
@@ -70,6 +76,7 @@ export class ExportGate {
     if (allowed !== undefined) this.#store.publish(this.waiting.has(service) ? allowed : wanted, nowMs);
   }
 
+  /** An export that must stay keeps following its EndpointSlices. */
   retract(service: ServiceName): void {
     const { exports, services, slices, sliceIndex } = this.#informers;
     const kept = this.#areConfirmed([exports, services])
@@ -83,7 +90,12 @@ export class ExportGate {
     this.waiting.add(service);
     if (!this.#areConfirmed([slices]) || kept.record.withheldEndpoints !== undefined) return;
     const { endpoints } = collectEndpoints(sliceIndex.ofService(service), nameOf(service), kept.record.ports);
-    this.#store.publish(this.#withUrgentChanges(kept, { ...kept, endpoints }));
+    try {
+      this.#store.publish(this.#withUrgentChanges(kept, { ...kept, endpoints }));
+    } catch (cause) {
+      // If peers would refuse the new endpoints, the published ones stay.
+      if (!(cause instanceof DaemonError) || cause.code !== "RECORD_INVALID") throw cause;
+    }
   }
 
   #areConfirmed(sources: readonly AnyInformer[]): boolean {
