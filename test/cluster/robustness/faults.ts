@@ -59,7 +59,7 @@ export const FAULTS: Readonly<Record<FaultKind, (stage: Stage) => unknown>> = {
   },
 
   async "restart-api"({ cluster: { controlPlane }, healing }) {
-    healing.defer(() => controlPlane.untilServing());
+    healing.defer(() => controlPlane.untilReady());
     healing.use(await controlPlane.first.program.stop());
   },
   "pause-api": ({ cluster, healing }) => healing.use(cluster.controlPlane.first.program.pause()),

@@ -67,14 +67,17 @@ export class Player {
 
   async #setUp(): Promise<void> {
     await this.#workload.populate();
-    const isImported = async (): Promise<true> => {
+    const isHealthy = async (): Promise<true> => {
       if (!(await this.#observer.sample())) throw new Error(this.#judge.differences.join("\n"));
+      // A warning that is always there would count as the report of any fault.
+      const warnings = [...(await this.#observer.readWarnings()).values()].flat();
+      if (warnings.length > 0) throw new Error(`warnings: ${warnings.join(", ")}`);
       return true;
     };
-    await waitFor("the first imports", isImported, PATIENCE);
+    await waitFor("healthy clusters", isHealthy, PATIENCE);
     // The health check must have reached each pod once. Until then, only gossip keeps traffic in a cluster.
     await sleep(3 * SAMPLE_MS);
-    await waitFor("the first imports", isImported, PATIENCE);
+    await waitFor("healthy clusters", isHealthy, PATIENCE);
     this.#judge.start();
     await this.#observer.sample();
     for (const { mirror } of this.#clusters) mirror.longestLeaseGapMs = 0;

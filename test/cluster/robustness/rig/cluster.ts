@@ -103,6 +103,8 @@ async function startReplicas(
     clusterId: site.plan.id,
     ...(await trustSettings(site, nodes, options.authority)),
     status: { listen: `:${DAEMON_HTTP_PORT}` },
+    // Without these two, the missing kube-proxy and CoreDNS would cause warnings.
+    dataPlane: "kube-proxy",
     dns: { forwardingCheck: { mode: "off" } },
     checks: { advertise: addressesOf(nodes, CHECK_PORT) },
     gossip: {

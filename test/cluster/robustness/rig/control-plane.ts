@@ -1,6 +1,6 @@
 import { globSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { request } from "undici";
+import { Agent, request } from "undici";
 import type { Authority } from "../../../../src/certificates/authority.ts";
 import { run } from "../../commands.ts";
 import { apiServerArguments, etcdArguments, writeServiceAccountKeys } from "../../harness/control-plane.ts";
@@ -60,7 +60,7 @@ export class ControlPlane {
       site,
       await apiServerArguments(site, authority, writeServiceAccountKeys(site)),
     );
-    await plane.untilServing();
+    await plane.untilReady();
     return plane;
   }
 
@@ -76,7 +76,7 @@ export class ControlPlane {
       ...this.#startApiServer(API_PORT + 1, `http://${UPSTREAM_ADDRESS}:${toEtcd.port}`),
       toEtcd,
     };
-    await this.untilServing(this.#second);
+    await this.untilReady(this.#second);
   }
 
   /** Must be called after the CRDs are installed, because the garbage collector finds new kinds only every 30 s. */
@@ -89,9 +89,14 @@ export class ControlPlane {
     ]);
   }
 
-  async untilServing({ host, port }: Backend = this.first): Promise<void> {
-    using api = new ApiClient({ ...this.facts, url: `https://${host}:${port}` });
-    await insist(`the API server at ${host}:${port}`, () => api.list("/api/v1/namespaces"));
+  async untilReady({ host, port }: Backend = this.first): Promise<void> {
+    const dispatcher = new Agent({ connect: { ca: this.facts.caPem }, allowH2: false });
+    await insist(`the API server at ${host}:${port}`, async () => {
+      const { statusCode, body } = await request(`https://${host}:${port}/readyz`, { dispatcher });
+      const text = await body.text();
+      if (statusCode !== 200) throw new Error(text);
+    });
+    await dispatcher.close();
   }
 
   /** Returns the daemons' requests to all API servers. */
@@ -130,7 +135,7 @@ export class ControlPlane {
       rmSync(data, { recursive: true });
       renameSync(join(this.#site.folder, "backup"), data);
     }
-    await this.untilServing();
+    await this.untilReady();
   }
 
   /** @returns etcd's revision */
