@@ -59,6 +59,7 @@ function openWatch(signal: AbortSignal): Promise<IncomingMessage> {
       path: `/api/v1/namespaces/${read("namespace")}/configmaps?${query}`,
       headers: { authorization: `Bearer ${read("token")}`, "user-agent": "causeway-node-agent" },
       ca: read("ca.crt"),
+      allowPartialTrustChain: true, // The cluster's CA can be an intermediate.
       agent: false,
       timeout: RESPONSE_MS,
       signal,
