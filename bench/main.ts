@@ -63,6 +63,11 @@ const BENCHES: readonly {
     about: "failover when a cluster fails silently, returns or flaps, and when all peers are silent",
   },
   {
+    name: "history",
+    about: "entries, CPU time and memory of the history when 5,000 services fail over",
+    isLong: true,
+  },
+  {
     name: "real-failover",
     about: "failover of 500 services with real API servers and kube-proxy; needs root and Go",
     isLong: true,

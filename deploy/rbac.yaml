@@ -90,7 +90,7 @@ subjects:
     name: causeway
     namespace: causeway-system
 ---
-# The Lease that decides which replica writes. RBAC cannot limit `create` to a name.
+# The Lease that decides which replica writes, and the one that stores the history. RBAC cannot limit `create` to a name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -104,6 +104,10 @@ rules:
     resources: ["leases"]
     resourceNames: ["causeway-sequencer"]
     verbs: ["get", "list", "watch", "update"]
+  - apiGroups: ["coordination.k8s.io"]
+    resources: ["leases"]
+    resourceNames: ["causeway-history"]
+    verbs: ["get", "update"]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

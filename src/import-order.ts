@@ -9,7 +9,7 @@ const FOLDERS = [
   ["main.ts", "embedded-kubernetes", "certificates"],
   ["daemon"],
   ["kubernetes", "dns", "grpc", "http", "health", "xds"],
-  ["problems"],
+  ["problems", "history"],
   ["gossip", "resolve", "tracing"],
   ["store"],
   ["trust"],
@@ -108,7 +108,7 @@ function forbiddenImports(folder: string): ForbiddenImport[] {
 }
 
 /** Reports read where traffic goes from `resolve/traffic`, and must not work it out again. */
-const REPORTS = /^(cli|http|problems|resolve\/(report|forecast))(\/|$)/;
+const REPORTS = /^(cli|http|history|problems|resolve\/(report|forecast))(\/|$)/;
 const NO_SELECTION: ForbiddenImport = {
   regex:
     "/(selection/(cluster-eligibility|endpoint-failures|plan|port-groups|tier-loads)|outputs/(endpoint-roles|plan-slices))",
@@ -116,7 +116,7 @@ const NO_SELECTION: ForbiddenImport = {
   allowTypeImports: true,
 };
 const NO_REPORTS: ForbiddenImport = {
-  regex: "(^\\.\\.?/|/resolve/)(report|forecast)/|^(\\.\\./)+problems/",
+  regex: "(^\\.\\.?/|/resolve/)(report|forecast)/|^(\\.\\./)+(problems|history)/",
   message: "Code that decides where traffic goes may not import reports.",
 };
 

@@ -19,6 +19,10 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     summary: "show what is shared where, and which services have no standby",
     load: () => import("./inspect/services.ts"),
   },
+  history: {
+    summary: "show what has happened, such as last night's failover",
+    load: () => import("./inspect/history.ts"),
+  },
   trace: { summary: "show the time of each step of a change", load: () => import("./inspect/trace.ts") },
   ui: { summary: "serve the status page for a browser", load: () => import("./inspect/ui.ts") },
   peers: { summary: "show which cluster reaches which", load: () => import("./inspect/peers.ts") },
@@ -100,7 +104,7 @@ export const SUMMARIES: ReadonlyMap<string, string> = new Map([
 /** The help lists the commands by task. */
 const TASKS: Readonly<Record<string, readonly string[]>> = {
   "Get started": ["demo", "install", "join", "export"],
-  "See what is happening": ["status", "services", "explain", "peers", "ui"],
+  "See what is happening": ["status", "services", "explain", "history", "peers", "ui"],
   "Find and repair a fault": ["check", "verify", "trace", "docs", "gather"],
   "Plan and move traffic": ["whatif", "drain", "undrain", "pause", "resume", "promote", "game-day"],
   "Maintain an installation": ["certificate", "rotate-ca", "identity", "manifests", "uninstall"],

@@ -9,7 +9,9 @@ import { openSpanSender } from "../tracing/open-span-sender.ts";
 import { findConfigWarnings } from "./check-config.ts";
 import type { ConfigWatch } from "./config-watch.ts";
 import type { DaemonContext } from "./context.ts";
+import { listRecordedProblems } from "./facts/recorded-problems.ts";
 import type { Started } from "./facts/started.ts";
+import { HistoryRecorder } from "./history/history-recorder.ts";
 import { startIdleGc } from "./idle-gc.ts";
 import { connect, openCredentials, openKubernetes } from "./open-cluster.ts";
 import { findFirstImportAtMs } from "./open-cluster-dns-checks.ts";
@@ -146,6 +148,8 @@ async function joinClusterset(
   const sockets = new Sockets({ ...parts, network, pipeline });
   started.pipeline = pipeline;
   started.sockets = sockets;
+  const listProblems = () => listRecordedProblems(started);
+  started.history = stack.use(new HistoryRecorder({ ...parts, clock: systemClock, pipeline, listProblems }));
   await sockets.start(stack);
   await untilAborted(signal);
   await sockets.stop();

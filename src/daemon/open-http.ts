@@ -40,6 +40,7 @@ export async function openHttp(
       lookUpName: (service, prefix) => started.dns?.server.lookUp(service, prefix),
       whyNotImported: (service) => whyNotImported(started, service),
       trace: (service) => started.pipeline?.changes.traceOf(service),
+      history: (query) => started.history?.report(query),
       known: () =>
         started.pipeline?.resolver.forecaster.known() ?? {
           cluster: new Set(),

@@ -19,6 +19,8 @@ export class Replica {
   readonly name: string;
   /** Random id that distinguishes this process from earlier processes with the same name. */
   readonly processId = randomBytes(8).toString("hex");
+  /** Annotations that this replica adds to the Lease whenever it renews it. */
+  readonly leaseAnnotations = new Map<string, string>();
   readonly #config: Config;
   #elector: LeaderElector | undefined;
   /** Whether this cluster has left the clusterset. */
@@ -60,6 +62,10 @@ export class Replica {
     return this.#elector?.status;
   }
 
+  get lease(): LeaderElector["observedLease"] {
+    return this.#elector?.observedLease;
+  }
+
   /** Number of writes of the Lease, by `verb resource code`. */
   get writes(): ReadonlyMap<string, number> {
     return this.#elector?.writes ?? new Map();
@@ -86,6 +92,7 @@ export class Replica {
       log,
       times: { leaseDurationMs: leaseMs, renewDeadlineMs: renewMs, retryPeriodMs: retryMs },
       contacts,
+      annotations: this.leaseAnnotations,
       onChange,
     });
     return this.#elector;

@@ -2,6 +2,7 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { messageOf } from "../model/errors.ts";
 import { isServiceName } from "../model/names.ts";
 import { createListener, type ErrorLog, listen, sendError } from "./listener.ts";
+import { Histories } from "./page/histories.ts";
 import type { ComparePrimaries } from "./page/second-primaries.ts";
 import { type Upstream, Views } from "./page/views.ts";
 import { addPageFiles, PAGE_ROUTE } from "./page-routes.ts";
@@ -28,6 +29,14 @@ export async function serveUi(
   const views = new Views(upstreams, undefined, comparePrimaries);
   addPageFiles(server);
   server.get("/page/views", PAGE_ROUTE, () => views.list());
+  const histories = new Histories(upstreams);
+  server.get<{ Querystring: { range?: string | string[] } }>(
+    "/page/history",
+    PAGE_ROUTE,
+    async ({ query }, reply) =>
+      (await histories.timeline(String(query.range))) ??
+      sendError(reply, 502, "No daemon has sent a history"),
+  );
   server.get("/views/:index/*", PAGE_ROUTE, (request, reply) =>
     forward(upstreams, views, request as ViewRequest, reply).catch((error: unknown) =>
       sendError(reply, 502, messageOf(error)),

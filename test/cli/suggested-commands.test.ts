@@ -13,7 +13,7 @@ import { commandsInCalls, commandsInMessages, commandsInPage, type Words } from 
 
 /** These commands check their options further when they run, and do nothing but call kubectl. */
 const SAFE_TO_RUN = new Set(
-  "status services peers explain trace whatif export check verify docs drain undrain pause resume promote game-day join rotate-ca".split(
+  "status services peers explain history trace whatif export check verify docs drain undrain pause resume promote game-day join rotate-ca".split(
     " ",
   ),
 );

@@ -203,6 +203,7 @@ const DAEMON_RIGHTS = [
 const DAEMON_RIGHTS_IN_ITS_NAMESPACE = [
   "create coordination.k8s.io/leases",
   "get,list,update,watch coordination.k8s.io/leases=causeway-sequencer",
+  "get,update coordination.k8s.io/leases=causeway-history",
 ];
 
 test("rbac.yaml grants the daemon only the listed permissions", () => {

@@ -35,6 +35,8 @@ const REQUESTS: readonly (readonly [route: string, path: string, status: number]
   ["/whatif", "/whatif?promote=shop/cart&without=west", 400],
   ["/whatif", "/whatif?pause=true", 200],
   ["/whatif", "/whatif", 400],
+  ["/history", "/history?scope=shop/cart&sinceSeconds=60", 200],
+  ["/history", "/history?sinceSeconds=soon", 400],
   ["/trace/{namespace}/{service}", "/trace/shop/cart", 200],
   ["/trace/{namespace}/{service}", "/trace/shop/missing", 404],
 ];
@@ -95,8 +97,10 @@ for (const [route, path, status] of REQUESTS)
   });
 
 test("openapi.yaml, the manual and this test have the routes of the server", () => {
-  const source = readFileSync(new URL("../../src/http/server.ts", import.meta.url), "utf8");
-  const served = source.match(/(?<=server\.get(?:<.*>)?\(\s*")[^"]+/g) ?? [];
+  const source = ["server", "history-routes"]
+    .map((name) => readFileSync(new URL(`../../src/http/${name}.ts`, import.meta.url), "utf8"))
+    .join("\n");
+  const served = source.match(/(?<=server\.get(?:<.*>)?\(\s*")(?!\/page)[^"]+/g) ?? [];
   const routes = new Set(served.map((route) => route.replaceAll(/:(\w+)/g, "{$1}")));
   const page = readFileSync(new URL("../topics/monitoring.md", REFERENCE), "utf8");
   assert.deepEqual(new Set(Object.keys(paths)), routes);

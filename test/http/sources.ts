@@ -16,6 +16,7 @@ export function sources(overrides: Partial<HttpSources> = {}): HttpSources {
     explain: (service) =>
       service === CART ? explain(resolve([makeState(EAST, {}, [makeEndpoint("10.1.0.1")])])) : undefined,
     lookUpName: () => undefined,
+    history: () => undefined,
     trace: () => undefined,
     whyNotImported: (service) => `No cluster exports a service ${service}`,
     known: () => ({ cluster: new Set(["west", "east"]), region: new Set(["us"]), zone: new Set(["eu-a"]) }),

@@ -46,6 +46,18 @@ test("status and explain name a short failure of the link that has moved the tra
   assert.equal(world.west.interruption, undefined);
 });
 
+test("status and explain say that traffic stays in a cluster without a daemon, and until when", async () => {
+  using world = await withoutDaemon();
+  const [, until = ""] =
+    /traffic stays there until (\S+) at the latest/.exec(explainIn(world)) ?? assert.fail();
+  const status = () => facts({ members: [member("west", { verdict: "unreachable", path: world.west })] });
+  await using _ = await fakeCluster({ leader: { status } });
+  await world.run(Date.parse(until) - world.clock.wall() - 2_000);
+  await expectCommand("status", 1, new RegExp(`Traffic stays with its pods that respond, until ${until}`));
+  await world.run(10_000);
+  assert.doesNotMatch(explainIn(world) + (await expectCommand("status", 1)), /traffic stays/i);
+});
+
 test("explain says why pods that respond lose their traffic after 15 minutes without their daemon", async () => {
   using world = await withoutDaemon();
   await world.run(900_000);

@@ -59,7 +59,7 @@ spec:
           labels: { severity: critical, namespace: "{{ $labels.service_namespace }}" }
           annotations:
             summary: "{{ if $labels.service_name }}Service {{ $labels.service_namespace }}/{{ $labels.service_name }} has no endpoint that clients can use{{ else }}Imported services without an endpoint that clients can use: {{ $value }}{{ end }}"
-            description: Connections fail. `kubectl causeway status` names each service and the reason.
+            description: New connections fail, or did so in the last minutes. `kubectl causeway status` names each service and the reason.
             runbook_url: deploy/runbooks/services/CausewayServiceHasNobody.md
         - alert: CausewayOnLastResort
           expr: |
@@ -69,7 +69,7 @@ spec:
           labels: { severity: warning, namespace: "{{ $labels.service_namespace }}" }
           annotations:
             summary: "{{ if $labels.service_name }}Service {{ $labels.service_namespace }}/{{ $labels.service_name }} has only last-resort endpoints{{ else }}Imported services that have only last-resort endpoints: {{ $value }}{{ end }}"
-            description: No other endpoints are ready. The clusters of these are unreachable, draining, in maintenance or recovering from failures, or the endpoints are terminating. `kubectl causeway status` names each service and the reason.
+            description: No other endpoints can be used for at least one port. For example, these are terminating, or their clusters are unreachable, drained or recovering from failures. `kubectl causeway status` names each service and the reason.
             runbook_url: deploy/runbooks/services/CausewayOnLastResort.md
         - alert: CausewayServiceFailedOver
           expr: max without (state) (causeway:state:sustained{state="failed_over"})
@@ -77,7 +77,7 @@ spec:
           labels: { severity: warning, namespace: "{{ $labels.service_namespace }}" }
           annotations:
             summary: "{{ if $labels.service_name }}Service {{ $labels.service_namespace }}/{{ $labels.service_name }} has used a later tier for an hour{{ else }}Imported services that have used a later tier for an hour: {{ $value }}{{ end }}"
-            description: An earlier tier exports it and is not drained, but gets no new connections. The service may have no standby left. `kubectl causeway explain NAMESPACE/SERVICE` gives the reason.
+            description: An earlier tier exports it and is not drained, but gets no new connections for at least one port. The service may have no standby left. `kubectl causeway explain NAMESPACE/SERVICE` gives the reason.
             runbook_url: deploy/runbooks/services/CausewayServiceFailedOver.md
         - alert: CausewayEndpointsLeftOut
           expr: max without (state) (causeway:state:sustained{state="endpoints_left_out"})
@@ -93,7 +93,7 @@ spec:
           labels: { severity: critical }
           annotations:
             summary: No daemon of {{ if $labels.cluster }}cluster {{ $labels.cluster }}{{ else }}this cluster{{ end }} answers Prometheus
-            description: Without a daemon, the cluster has only cached DNS answers, and keeps sending traffic to other clusters that fail. Run `kubectl -n causeway-system get pods`.
+            description: The daemons are down, or only the scrape fails. Without a daemon, the cluster has only cached DNS answers, and keeps sending traffic to other clusters that fail. Run `kubectl -n causeway-system get pods`.
             runbook_url: deploy/runbooks/daemon/CausewayDaemonDown.md
         - alert: CausewayAbsent
           expr: |
@@ -112,7 +112,7 @@ spec:
           labels: { severity: critical }
           annotations:
             summary: No replica writes to the Kubernetes API
-            description: Other clusters get no changes from here, and EndpointSlices here are not updated; DNS and existing objects stay. `kubectl get csm -o wide` shows the cause, usually the API server or missing permissions.
+            description: No scraped replica is the leader. Without a leader, other clusters get no changes from here, and EndpointSlices here are not updated; DNS and existing objects stay. `kubectl causeway status` shows the cause, usually the API server or missing permissions.
             runbook_url: deploy/runbooks/daemon/CausewayNoSequencer.md
         - alert: CausewayApiBehind
           expr: max by (cluster, queue) (causeway_queue_oldest_age_seconds) > 60
@@ -120,7 +120,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: Writes to the Kubernetes API wait for {{ $value | humanizeDuration }}
-            description: New services and failover are late, because the API server or an admission webhook is slow.
+            description: New services and failover may be late. Usually, the API server or an admission webhook is slow.
             runbook_url: deploy/runbooks/daemon/CausewayApiBehind.md
         - alert: CausewayApiWritesFail
           expr: |
@@ -131,7 +131,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: More than 10 % of the writes of {{ $labels.kind }} fail or time out
-            description: These objects are outdated, although the API server answers other requests. The daemon's log has the error.
+            description: These objects may be outdated, although the API server answers other requests. The daemon's log has the error.
             runbook_url: deploy/runbooks/daemon/CausewayApiWritesFail.md
         - alert: CausewayWatchdog
           expr: vector(1)
@@ -147,7 +147,7 @@ spec:
           labels: { severity: critical }
           annotations:
             summary: "Clusters that receive traffic, but whose pods can no longer be reached: {{ $value }}"
-            description: Connections to their endpoints fail. `kubectl causeway status` names each cluster and the addresses that were tried. Check routes, firewalls, security groups and NetworkPolicies between the pods.
+            description: The daemon's connections to their pods fail, so those of clients probably fail too. `kubectl causeway status` names each cluster and the addresses that were tried. Check routes, firewalls, security groups and NetworkPolicies between the pods.
             runbook_url: deploy/runbooks/peers/CausewayPathBroken.md
         - alert: CausewayIsolated
           expr: max by (cluster) (causeway_isolated) == 1
@@ -164,7 +164,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: Cluster {{ $labels.peer }} is unreachable
-            description: New connections go there only for services that have no other endpoints; open ones stay. `kubectl causeway status` shows the cause and the last connection error.
+            description: Its daemon is silent, but its pods may still receive traffic, for example while they respond to the health check. Before you restart them, run `kubectl causeway explain NAMESPACE/SERVICE`. `kubectl causeway status` shows the cause and the last connection error.
             runbook_url: deploy/runbooks/peers/CausewayPeerSilent.md
         - alert: CausewayPeerLags
           expr: max by (cluster, peer) (causeway_peer_lag_seconds) > 30
@@ -172,7 +172,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: Cluster {{ $labels.peer }} is behind by {{ $value | humanizeDuration }}
-            description: It routes traffic by old data. Check the CPU of its daemon and the network between the clusters.
+            description: It has not acknowledged changes from here, and may route traffic by old data. Check the CPU of its daemon and the network between the clusters.
             runbook_url: deploy/runbooks/peers/CausewayPeerLags.md
         - alert: CausewayPropagationSlow
           expr: histogram_quantile(0.99, sum by (cluster, le) (rate(causeway_propagation_duration_seconds_bucket[5m]))) > 5
@@ -180,7 +180,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: 1 % of changes take longer than {{ $value | humanizeDuration }} to reach other clusters
-            description: For that time, other clusters send traffic to pods that are gone. Check the CPU of the daemons and the network between them.
+            description: For that time, other clusters can send traffic to pods that are gone. Check the CPU of the daemons and the network between them.
             runbook_url: deploy/runbooks/peers/CausewayPropagationSlow.md
         - alert: CausewayVersionSkew
           expr: |
@@ -208,7 +208,7 @@ spec:
           labels: { severity: critical }
           annotations:
             summary: A daemon's DNS server does not answer its own test query
-            description: Resolvers use their caches and other replicas. /readyz shows the error.
+            description: Queries to this replica probably fail too. /readyz shows the error.
             runbook_url: deploy/runbooks/dns/CausewayDnsDown.md
         - alert: CausewayDnsFails
           expr: |
@@ -218,7 +218,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: More than 1 % of DNS answers are SERVFAIL
-            description: The daemon has not yet read all objects from the API server, or there is not enough memory for all answers (causeway_dns_unplaced_services).
+            description: Usually, the daemon has not yet read all objects from the API server, or there is not enough memory for all answers (causeway_dns_unplaced_services).
             runbook_url: deploy/runbooks/dns/CausewayDnsFails.md
         - alert: CausewayDnsDrops
           expr: sum by (cluster, reason) (rate(causeway_dns_dropped_total[5m])) > 1
@@ -226,7 +226,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: DNS queries get no answer ({{ $labels.reason }})
-            description: A client sends more queries than are accepted, or invalid ones. If a thread is always busy (causeway_dns_busy_seconds_total), give it a processor of its own, or add threads (dns.workers).
+            description: Usually, a client sends more queries than are accepted, or invalid ones. If a thread is always busy (causeway_dns_busy_seconds_total), give it a processor of its own, or add threads (dns.workers).
             runbook_url: deploy/runbooks/dns/CausewayDnsDrops.md
         - alert: CausewayDnsSlow
           expr: |
@@ -235,14 +235,14 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: 1 % of DNS answers take longer than {{ $value | humanizeDuration }}
-            description: The daemon waits for a processor; raise its CPU request, or remove the limit.
+            description: The daemon probably waits for a processor; raise its CPU request, or remove the limit.
             runbook_url: deploy/runbooks/dns/CausewayDnsSlow.md
         - alert: CausewayCertificateEnds
           expr: min by (cluster) (causeway_cert_expiry_timestamp_seconds) - time() < 86400
           labels: { severity: critical }
           annotations:
             summary: This cluster's certificate {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}
-            description: It was not renewed. Once it has expired, other clusters receive no changes from here, and use this cluster only as a last resort.
+            description: The daemon has no renewed one. Once it has expired, other clusters receive no changes from here, and treat this cluster as unreachable.
             runbook_url: deploy/runbooks/certificates/CausewayCertificateEnds.md
         - alert: CausewayCertificateNotRenewed
           expr: (min by (cluster) (causeway_cert_expiry_timestamp_seconds) - time() < 7 * 86400) >= 86400

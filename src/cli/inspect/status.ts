@@ -12,6 +12,7 @@ import { type Answer, answerLines, describeUnhealthy, type Session } from "../co
 import { MARKS } from "../common/text.ts";
 import { clustersetLines, summaryLine } from "./clusterset-status.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
+import { pastFailureLines } from "./history-lines.ts";
 import { type NamespaceReport, namespaceLines, reportNamespace } from "./namespace-report.ts";
 import { separateGroupLines } from "./separate-groups.ts";
 import { reportStatus, type StatusFilter, type StatusReport, statusLines } from "./status-report.ts";
@@ -49,8 +50,8 @@ export const command: Command = defineCommand({
       const reports = await readReports(session, filter);
       return namespace === undefined ? reports : checkNamespace(session, namespace, reports);
     };
-    if (values.watch) return watch(session, read);
-    return print(session, await (values.wait ? session.waitFor(read, describeUnhealthy) : read()));
+    if (values.watch) return watch(session, read, namespace);
+    return print(session, await (values.wait ? session.waitFor(read, describeUnhealthy) : read()), namespace);
   },
 });
 
@@ -127,14 +128,23 @@ function allLines(answers: Reports, session: Session): readonly string[] {
   ];
 }
 
-async function print(session: Session, clusters: Reports): Promise<Health> {
+async function print(session: Session, clusters: Reports, namespace: string | undefined): Promise<Health> {
   const health = worstOf(clusters.map((cluster) => cluster.health));
-  await session.output.result("status", { health, clusters }, () => allLines(clusters, session));
+  const ofDaemons = clusters.flatMap((each) => ("source" in each ? [] : each.context));
+  const past = health === "ok" ? await pastFailureLines(session, ofDaemons, namespace) : [];
+  await session.output.result("status", { health, clusters }, () => [
+    ...allLines(clusters, session),
+    ...past,
+  ]);
   return health;
 }
 
 /** @returns the last health that was printed */
-async function watch(session: Session, read: () => Promise<Reports>): Promise<Health> {
+async function watch(
+  session: Session,
+  read: () => Promise<Reports>,
+  namespace: string | undefined,
+): Promise<Health> {
   let health: Health = "unknown";
   let printed = "";
   try {
@@ -143,7 +153,7 @@ async function watch(session: Session, read: () => Promise<Reports>): Promise<He
       const state = JSON.stringify(reports.map(stablePart));
       if (state !== printed) {
         session.output.progress(...(printed === "" ? [] : [""]), new Date().toISOString());
-        health = await print(session, reports);
+        health = await print(session, reports, namespace);
         printed = state;
       }
       await systemClock.sleep(WATCH_INTERVAL_MS, session.signal);

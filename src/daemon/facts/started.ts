@@ -4,6 +4,7 @@ import type { KubeClient } from "../../kubernetes/client/client.ts";
 import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { ConfigWatch } from "../config-watch.ts";
+import type { HistoryRecorder } from "../history/history-recorder.ts";
 import type { DnsParts } from "../open-dns.ts";
 import type { OutsideZone } from "../outside-zone.ts";
 import type { Pipeline } from "../pipeline/pipeline.ts";
@@ -29,4 +30,5 @@ export interface Started {
   readonly kubernetes?: Kubernetes;
   readonly pipeline?: Pipeline;
   readonly sockets?: Sockets;
+  readonly history?: HistoryRecorder;
 }

@@ -25,6 +25,16 @@ import { AfterUrgentWrites } from "./after-urgent-writes.ts";
 const SHARING_DELAY_MS = 30_000;
 const LEVELS = { back: "info", away: "warn", nothing: "error" } as const;
 
+/** A change of an imported service, and the move of traffic that it has caused. */
+export interface ReportedChange {
+  readonly service: ServiceName;
+  readonly before: ImportedService | undefined;
+  readonly after: ImportedService | undefined;
+  readonly shift: Shift | undefined;
+  /** When it was resolved (wall clock). */
+  readonly atMs: number;
+}
+
 interface ResolutionLogOptions {
   readonly groupedLog: GroupedLog;
   readonly clock: Clock;
@@ -32,6 +42,7 @@ interface ResolutionLogOptions {
   readonly shifts: Map<string, number>;
   readonly events: Pick<ServiceEvents, "warn" | "trafficMoved">;
   readonly limiter: Pick<ConcurrencyLimiter, "hasUrgentKeys">;
+  readonly onReported?: (change: ReportedChange) => void;
 }
 
 /** A period in which the traffic of a service is split between several failover tiers (groups of clusters). */
@@ -61,16 +72,23 @@ export class ResolutionLog implements Disposable {
   }
 
   record(changes: ResolvedChanges, before: Table): void {
+    const atMs = this.#options.clock.wall();
     for (const [service, after] of changes) {
       const old = before.get(service);
-      this.#reports.run(() => this.#report(service, old, after));
+      this.#reports.run(() => this.#report(service, old, after, atMs));
     }
+  }
+
+  /** Runs a task after the urgent writes, and after the reports of all changes so far. */
+  afterReports(task: () => void): void {
+    this.#reports.run(task);
   }
 
   #report(
     service: ServiceName,
     before: ImportedService | undefined,
     after: ImportedService | undefined,
+    atMs: number,
   ): void {
     if (before !== undefined && after !== undefined) {
       this.#reportConflictWinner(before, after);
@@ -79,6 +97,7 @@ export class ResolutionLog implements Disposable {
     this.#reportUnresponsive(service, before, after);
     const shift = this.#findShift(service, before, after);
     if (shift !== undefined) this.#reportShift(service, shift);
+    this.#options.onReported?.({ service, before, after, shift, atMs });
   }
 
   /**
@@ -172,8 +191,11 @@ export class ResolutionLog implements Disposable {
       const sharing = this.#sharings.get(service);
       if (sharing === undefined || sharing.isReported) continue;
       sharing.isReported = true;
-      if (sharing.before !== undefined)
-        this.#reportShift(service, describeSharing(sharing.before, sharing.now));
+      const { before, now: after } = sharing;
+      if (before === undefined) continue;
+      const shift = describeSharing(before, after);
+      this.#reportShift(service, shift);
+      this.#options.onReported?.({ service, before, after, shift, atMs: this.#options.clock.wall() });
     }
   }
 }

@@ -6,6 +6,7 @@ import type { HealthCheck } from "../../health/health-check.ts";
 import { type ClusterChange, watchClusterChanges } from "../../kubernetes/cluster-changes.ts";
 import type { ControllerManager } from "../../kubernetes/controller-manager.ts";
 import { WatchChecks } from "../../kubernetes/informer/watch-checks.ts";
+import type { AttachmentChange } from "../../kubernetes/reconcile/controller-context.ts";
 import { type MemberView, withoutPast } from "../../model/member.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { PathView } from "../../model/path.ts";
@@ -22,7 +23,7 @@ import type { ImportGrants } from "../../trust/import-grants.ts";
 import type { PipelineContext } from "../context.ts";
 import { ListWriter } from "../failed-addresses/list-writer.ts";
 import { logImports } from "../logging/import-log.ts";
-import { ResolutionLog } from "../logging/resolution-log.ts";
+import { type ReportedChange, ResolutionLog } from "../logging/resolution-log.ts";
 import type { OutsideZone } from "../outside-zone.ts";
 import { type ResolvedChanges, Resolver } from "../resolver.ts";
 import { AddressChanges } from "./address-changes.ts";
@@ -62,6 +63,10 @@ interface PipelineEvents {
   /** Emitted before the pipeline reacts to the change. */
   clusterChanged: [change: ClusterChange];
   membersChanged: [members: readonly MemberView[]];
+  /** Emitted after the urgent writes. */
+  reported: [change: ReportedChange];
+  attachmentChanged: [change: AttachmentChange];
+  stopping: [];
 }
 
 /**
@@ -108,7 +113,14 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
     this.grants = grants;
     this.changes = new ChangeRecorder(parts);
     const { groupedLog, events, limiter } = kubernetes;
-    this.#resolutionLog = new ResolutionLog({ groupedLog, clock, shifts: this.shifts, events, limiter });
+    this.#resolutionLog = new ResolutionLog({
+      groupedLog,
+      clock,
+      shifts: this.shifts,
+      events,
+      limiter,
+      onReported: (change) => this.emit("reported", change),
+    });
     this.restored = new RestoredClusters(options, store, syncedClusters, grants.translations);
     this.#terms = new TermExchange(parts);
     this.resolver = this.#createResolver();
@@ -162,6 +174,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
       importReports: new ImportReports(this.store),
       changes: this.changes,
       onImportErrorChanged: (service) => this.#importReporter.servicesChanged([service]),
+      onAttachmentChanged: (change) => this.emit("attachmentChanged", change),
       onExportsComplete: () => this.#onExportsComplete(),
     });
     this.#updateMemberObjects();
@@ -189,9 +202,14 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
     return [...this.watchChecks.warnings(), ...this.takeover.warnings()];
   }
 
+  afterReports(task: () => void): void {
+    this.#resolutionLog.afterReports(task);
+  }
+
   /** Ignores the states of peers from now on. The promise resolves after the last write to the Kubernetes API. */
   async stop(): Promise<void> {
     this.#isStopping = true;
+    this.emit("stopping");
     this.#listWriter?.[Symbol.dispose]();
     await this.#controllers?.[Symbol.asyncDispose]();
   }

@@ -1,6 +1,8 @@
 import type { Logger } from "pino";
 import type { Config } from "../../config/config.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
+import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
 import type { SizeHistory } from "../../resolve/return/size-history.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -40,6 +42,13 @@ export interface ApiContext {
 
 export type ExportOutput = Pick<Store, "publish" | "retract">;
 
+/** Two successive results for an attached Service, and its endpoints in the second. */
+export interface AttachmentChange {
+  readonly before: AttachmentReport;
+  readonly after: AttachmentReport | undefined;
+  readonly view: ImportedService | undefined;
+}
+
 /** The parts of the daemon from which the controllers read, and to which they publish. */
 export interface Sources {
   readonly store: Pick<
@@ -63,6 +72,7 @@ export interface Sources {
   readonly changes?: ChangeRecorder;
   /** Called when the objects of an import can no longer be written, or can be written again. */
   readonly onImportErrorChanged?: (service: ServiceName) => void;
+  readonly onAttachmentChanged?: (change: AttachmentChange) => void;
   /** Called once, when all exports of this cluster are in the store. */
   onExportsComplete(): void;
 }

@@ -43,7 +43,7 @@ function pairClusters(before: ImportedService, after: ImportedService): readonly
   });
 }
 
-function findTermChange(before: ImportedService, after: ImportedService): string | undefined {
+export function findTermChange(before: ImportedService, after: ImportedService): string | undefined {
   const [was, is] = [before, after].map(({ terms }) => primaryOf(terms?.followed));
   if (was === is) return undefined;
   return is === undefined
@@ -69,6 +69,6 @@ function findClusterChange({ was, now }: ClusterPair): readonly PolicyChange[] {
   return [{ text: `${cluster} has weight ${weight}`, effect: isWeightless ? "leaves" : "returns" }];
 }
 
-function isRestricted({ eligibility }: ImportedCluster): boolean {
+export function isRestricted({ eligibility }: ImportedCluster): boolean {
   return eligibility?.kind === "draining" || eligibility?.kind === "maintenance";
 }

@@ -5,9 +5,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { HistoryDocument } from "../../../src/history/report.ts";
 import type { KubeObject } from "../support/api-client.ts";
 import { auditEvents } from "../support/audit.ts";
-import { headlessService } from "../support/hello.ts";
+import { HELLO, headlessService } from "../support/hello.ts";
 import { endpointsOf } from "../support/objects.ts";
 import { Program } from "../support/program.ts";
 import { Scene } from "../support/scene.ts";
@@ -20,15 +21,20 @@ const { replicas } = east.facts;
 
 /** Time until another replica is the leader: see deploy/manual/topics/install-options.md, "Several replicas". */
 const TAKEN_OVER_WITHIN_MS = 15_000;
+const LIMIT_MS = 90_000;
 
 interface Lease extends KubeObject {
   readonly spec: { readonly holderIdentity?: string };
 }
 
+async function readHolder(): Promise<string> {
+  const path = "/apis/coordination.k8s.io/v1/namespaces/causeway-system/leases/causeway-sequencer";
+  return (await east.api.find<Lease>(path))?.spec.holderIdentity ?? "";
+}
+
 /** Returns the name of the leader. */
 async function findLeader(): Promise<string> {
-  const path = "/apis/coordination.k8s.io/v1/namespaces/causeway-system/leases/causeway-sequencer";
-  const holder = (await east.api.find<Lease>(path))?.spec.holderIdentity ?? "";
+  const holder = await readHolder();
   return replicas.find(({ name }) => holder.startsWith(name))?.name ?? "";
 }
 
@@ -107,3 +113,74 @@ async function exportBack(scene: Scene): Promise<readonly string[]> {
   await scene.slices(west, east, 1);
   return addresses;
 }
+
+async function readMoves({ namespace }: Scene): Promise<readonly string[]> {
+  const response = await fetch(`${east.facts.httpUrl}/history?scope=${namespace}/${HELLO}`);
+  const { entries, notStored } = (await response.json()) as HistoryDocument;
+  assert.equal(notStored, undefined);
+  return entries.flatMap(({ kind, message, services }) =>
+    kind === "move" && services.length > 0 ? message.split(":", 1) : [],
+  );
+}
+
+async function failOverAndReturn(scene: Scene): Promise<void> {
+  for (const pods of [0, 1]) {
+    await scene.scale(west, pods);
+    await scene.within(LIMIT_MS, `${pods} ready pods of west in east`, async () => {
+      const slices = await east.importedSlices(scene.namespace, HELLO, west.id);
+      return endpointsOf(slices).filter(({ conditions }) => conditions?.ready).length === pods || undefined;
+    });
+  }
+}
+
+/** The id of each process differs, so a restarted replica is another holder too. */
+async function untilOtherHolder(scene: Scene, former: string): Promise<void> {
+  await scene.within(
+    LIMIT_MS,
+    "another leader",
+    async () => !["", former].includes(await readHolder()) || undefined,
+  );
+}
+
+test("the history has three failovers once each and in order, after the leader is killed and both replicas restart", async () => {
+  await using scene = await Scene.open(clusters);
+  for (const cluster of [east, west]) {
+    await scene.deploy(cluster);
+    await scene.export(cluster);
+  }
+  await scene.slices(east, west, 1);
+  await scene.slices(west, east, 1);
+  await failOverAndReturn(scene);
+  await failOverAndReturn(scene);
+  const killed = await readHolder();
+  const [leader, follower] = [true, false].map(
+    (isLeader) =>
+      new Program(replicas.find(({ name }) => killed.startsWith(`${name}_`) === isLeader)!.pidFile),
+  );
+  const oldPid = east.daemon.pid;
+  {
+    using _killed = leader!.stopped("SIGKILL");
+    await untilOtherHolder(scene, killed);
+    await failOverAndReturn(scene);
+    // No process that has seen a failover is left, so the entries can come only from the API server.
+    using _stopped = follower!.stopped("SIGTERM");
+    await scene.within(
+      LIMIT_MS,
+      "the Lease to be released",
+      async () => (await readHolder()) === "" || undefined,
+    );
+  }
+  await east.waitUntilReady(oldPid);
+  await untilOtherHolder(scene, killed);
+  const pair = ["Traffic moved from east, west to east", "Traffic moved from east to east, west"];
+  assert.deepEqual(await scene.within(LIMIT_MS, "the history", () => readMoves(scene)), [
+    ...pair,
+    ...pair,
+    ...pair,
+  ]);
+  await scene.within(LIMIT_MS, "both replicas to answer", () =>
+    Promise.all(
+      replicas.map(({ dns }) => east.inside(["dig", `@${dns.address}`, "-p", String(dns.port), scene.name])),
+    ),
+  );
+});

@@ -7,6 +7,7 @@ import { Fragment, h, render } from "preact";
 import { useEffect } from "preact/hooks";
 import { Clusters, Connections, nameOf } from "./clusters.js";
 import { byLevel, Command, icon, note, timeText } from "./elements.js";
+import { History } from "./history.js";
 import { Problems } from "./problems.js";
 import { isCurrent, POLL_MS, useRequest } from "./requests.js";
 import { Explanation, PAGE_SIZE, Services } from "./services.js";
@@ -81,7 +82,7 @@ function viewButton(view, views, isChosen, choose) {
 
 /** @param {{ base: string, view: View | undefined, views: readonly View[], choices: Choices, choose: Choose }} props */
 function ClusterView({ base, view, views, choices, choose }) {
-  const { search, offset, why, without } = choices;
+  const { search, offset, why, without, range } = choices;
   const query = new URLSearchParams({ search, offset: String(offset), limit: String(PAGE_SIZE) });
   /** @type {Answer<Overview>} */
   const answer = useRequest(`${base}page/overview?${query}`, { intervalMs: POLL_MS });
@@ -105,6 +106,7 @@ function ClusterView({ base, view, views, choices, choose }) {
       conclusion: isCurrent(answer) && views.length > 0 ? view?.conclusion : undefined,
     }),
     overview && h(Problems, { problems: overview.problems, flags, views: view ? [view, ...views] : views }),
+    h(History, { range, choose }),
     isMatrixWide && connections,
     overview &&
       h(

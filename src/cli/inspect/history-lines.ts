@@ -1,0 +1,94 @@
+/** Reads and prints the history, for `history`, `explain` and `status`. */
+import { DAY_MS, isFailure, MAX_NAMES } from "../../history/entry.ts";
+import { entryLine, servicesText } from "../../history/history-text.ts";
+import type { HistoryDocument, HistoryQuery } from "../../history/report.ts";
+import { combineHistories, type Row } from "../../history/rows.ts";
+import { DaemonError } from "../../model/errors.ts";
+import type { ServiceName } from "../../model/names.ts";
+import { timeText } from "../../runtime/format-time.ts";
+import { listText } from "../../text/printable.ts";
+import { type DaemonClient, parseResponse } from "../common/daemon-client.ts";
+import { fitTable } from "../common/layout.ts";
+import type { Session } from "../common/session.ts";
+
+const LAST_CHANGES = 4;
+/** `status` and `explain` wait this long for the history. */
+const OPTIONAL_TIMEOUT_MS = 5_000;
+
+/** @throws DaemonError if the daemon does not answer, or its version has no history */
+export async function readHistory(
+  daemon: DaemonClient,
+  { scope, sinceSeconds }: HistoryQuery,
+): Promise<HistoryDocument> {
+  const query = new URLSearchParams({
+    ...(scope && { scope }),
+    ...(sinceSeconds && { sinceSeconds: String(sinceSeconds) }),
+  });
+  const response = await daemon.get(`/history?${query}`);
+  if (response.status === 404)
+    throw new DaemonError("API_REFUSED", "This version of the daemon keeps no history: upgrade it");
+  return parseResponse(response) as HistoryDocument;
+}
+
+/** Skips the daemons that send no history in time, because it must not change the result of another command. */
+async function readLastDay(
+  session: Session,
+  contexts: readonly string[],
+  scope: string | undefined,
+): Promise<readonly Row[]> {
+  const histories: HistoryDocument[] = [];
+  const requests = contexts.map(async (context) => {
+    const history = await readHistory(await session.daemon(context), { scope, sinceSeconds: DAY_MS / 1_000 });
+    if (Array.isArray(history.entries)) histories.push(history);
+  });
+  const timeout = Promise.withResolvers<void>();
+  using _timer = setTimeout(timeout.resolve, OPTIONAL_TIMEOUT_MS);
+  await Promise.race([Promise.allSettled(requests), timeout.promise]);
+  return combineHistories(histories);
+}
+
+export function historyTable(
+  rows: readonly Row[],
+  scope: string | undefined,
+  { output }: Session,
+  indent = "",
+): readonly string[] {
+  const maxNames = output.isWide ? MAX_NAMES : undefined;
+  const cells = rows.map((row) => [
+    timeText(row.atMs),
+    listText(row.seenIn, maxNames),
+    entryLine(row, scope, maxNames),
+  ]);
+  return fitTable([["TIME", "SEEN IN", "WHAT"], ...cells], indent);
+}
+
+/** The end of `explain`. Empty if the service has had no change in the last day. */
+export async function lastChangeLines(
+  session: Session,
+  contexts: readonly string[],
+  service: ServiceName,
+): Promise<readonly string[]> {
+  const rows = (await readLastDay(session, contexts, service)).filter(({ count }) => count > 0);
+  if (rows.length === 0) return [];
+  const title = `Last changes. For more: ${session.suggest(contexts, "history", service)}`;
+  return ["", title, ...historyTable(rows.slice(-LAST_CHANGES), service, session, "  ")];
+}
+
+/** The line of a healthy `status`. Empty if nothing has failed in the last day. */
+export async function pastFailureLines(
+  session: Session,
+  contexts: readonly string[],
+  namespace: string | undefined,
+): Promise<readonly string[]> {
+  const failures = (await readLastDay(session, contexts, namespace)).filter(isFailure);
+  if (failures.length === 0) return [];
+  const names = failures
+    .toReversed()
+    .sort((a, b) => Math.sign(a.count) - Math.sign(b.count))
+    .map((row) => (row.count === 0 ? (row.code ?? row.object ?? "") : servicesText(row, namespace, 1)));
+  const command = session.suggest(contexts, "history", ...(namespace === undefined ? [] : ["-n", namespace]));
+  return [
+    "",
+    `Failures in the last day (${listText([...new Set(names)])}), the latest at ${timeText(failures.at(-1)!.atMs)}: ${command}`,
+  ];
+}

@@ -1,0 +1,78 @@
+import { listNotes } from "../../history/history-text.ts";
+import type { HistoryDocument } from "../../history/report.ts";
+import { combineHistories } from "../../history/rows.ts";
+import { DaemonError } from "../../model/errors.ts";
+import type { ServiceName } from "../../model/names.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { parseDurationMs, parseNamespace } from "../common/flags.ts";
+import { type Health, worstOf } from "../common/health.ts";
+import { listServices, resolveService, withServiceSuggestion } from "../common/names.ts";
+import { noAnswerLines } from "../common/session.ts";
+import { historyTable, readHistory } from "./history-lines.ts";
+
+const MAX_SINCE_SECONDS = 365 * 86_400;
+
+const HELP = `Shows what has happened: where traffic moved and why, lost peers, drains, pauses, promotions and critical problems.
+
+Usage: causeway history [[NAMESPACE/]SERVICE] [--since TIME]
+
+  -n, --namespace NAME     only the services of this namespace
+  --since TIME             a duration such as 90m or 7d, or a time such as 2027-01-02T03:00:00Z (default: 24h)
+
+Failures in the history do not change the exit status. It is 1 if a daemon cannot store its history.`;
+
+export const command: Command = defineCommand({
+  help: HELP,
+  options: { namespace: COMMON_OPTIONS.namespace, since: { type: "string", default: "24h" } },
+  operand: { name: "service", isOptional: true, completion: "services" },
+  async run(session, values, operand) {
+    const namespace = parseNamespace("--namespace", values.namespace);
+    const sinceSeconds = parseSince(values.since);
+    const service = operand ? await resolveService(session, operand, namespace) : undefined;
+    const scope = service ?? namespace;
+    const clusters = await session.queryAll(async (daemon) => {
+      const history = await readHistory(daemon, { scope, sinceSeconds });
+      const health: Health = history.notStored === undefined ? "ok" : "warning";
+      return { ...history, health, notFound: service && (await whyNotFound(daemon, service, history)) };
+    });
+    const histories = clusters.filter((each) => each.error === undefined);
+    if (histories.length === clusters.length && histories.every(({ notFound }) => notFound))
+      throw new DaemonError("API_REFUSED", histories[0]!.notFound!);
+    const health = worstOf(clusters.map((cluster) => cluster.health));
+    await session.output.result("history", { health, clusters }, () => {
+      const rows = combineHistories(histories);
+      const table =
+        rows.length > 0 ? historyTable(rows, scope, session) : [`No entries (--since ${values.since})`];
+      return [...(histories.length > 0 ? table : []), ...listNotes(histories), ...noAnswerLines(clusters)];
+    });
+    return health;
+  },
+});
+
+/** A time needs its zone, because the output is in UTC and the user may think in local time. */
+function parseSince(text: string): number {
+  if (!/^\d{4}-|:/.test(text)) return parseDurationMs("--since", text, MAX_SINCE_SECONDS) / 1_000;
+  const seconds = Math.ceil((Date.now() - Date.parse(text)) / 1_000);
+  if (/T.*(Z|[+-]\d\d:\d\d)$/.test(text) && seconds > 0) return Math.min(seconds, MAX_SINCE_SECONDS);
+  throw usageError(
+    `--since must be a duration, or a past time with its zone, such as 2027-01-02T03:00:00Z: got ${JSON.stringify(text)}`,
+  );
+}
+
+/** A misspelt name must not look like a service to which nothing has happened. */
+async function whyNotFound(
+  daemon: DaemonClient,
+  service: ServiceName,
+  { entries }: HistoryDocument,
+): Promise<string | undefined> {
+  if (entries.some(({ services }) => services.includes(service))) return undefined;
+  const known = listServices(await daemon.status());
+  if (known.includes(service)) return undefined;
+  return withServiceSuggestion(
+    `No service is called ${service}, and no entry in this time names it`,
+    service,
+    known,
+  );
+}

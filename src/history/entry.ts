@@ -1,0 +1,95 @@
+import type { ServiceName } from "../model/names.ts";
+
+/** `gap` is a time in which no daemon recorded. `peer` is the contact with another cluster. */
+export const KINDS = ["gap", "peer", "drain", "pause", "promotion", "move", "problem"] as const;
+/** `ok` ends a state, `info` is a change that a person has made, and `unknown` is the level of gaps. */
+export const LEVELS = ["critical", "warning", "info", "unknown", "ok"] as const;
+export type Level = (typeof LEVELS)[number];
+
+export const MAX_NAMES = 50;
+export const MAX_MESSAGE_LENGTH = 400;
+export const DAY_MS = 86_400_000;
+export const MAX_AGE_MS = 30 * DAY_MS;
+
+/** What an entry is about, apart from its services. The beginning and the end of a state have the same topic. */
+export interface Topic {
+  readonly kind: (typeof KINDS)[number];
+  /** The code of a problem. */
+  readonly code?: string | undefined;
+  /** A cluster, or the object of a problem that is not about a service. */
+  readonly object?: string | undefined;
+  /** The services are attached Services, and not imports. */
+  readonly attached?: true | undefined;
+}
+
+export interface Subject extends Topic {
+  readonly service?: ServiceName | undefined;
+}
+
+export interface State extends Subject {
+  readonly level: Level;
+  /** Only for people. It can contain text from users and peers. */
+  readonly message: string;
+}
+
+export interface Change extends State {
+  /** When the daemon noticed it (wall clock). */
+  readonly atMs: number;
+}
+
+/** A change of a cluster, or the same change of several services. Names of fields are stored, and are a public interface. */
+export interface Entry extends Omit<Change, "service"> {
+  /** The number of services. Only the first {@link MAX_NAMES} are listed. */
+  readonly count: number;
+  readonly services: readonly ServiceName[];
+  /** Present if all its services are in one namespace. */
+  readonly namespace?: string | undefined;
+  /** When a gap ended. Reports also add it to the beginning of each state that is over. */
+  readonly endMs?: number | undefined;
+}
+
+/** Entries that did not fit. */
+export interface Dropped {
+  /** A service, a namespace, or `*` for any entry. */
+  readonly scope: string;
+  /** The time of the newest one. */
+  readonly untilMs: number;
+}
+
+export interface History {
+  /** When the first daemon began to record. */
+  readonly beganMs: number;
+  /** The oldest first. */
+  readonly entries: readonly Entry[];
+  readonly dropped: readonly Dropped[];
+}
+
+export function topicKey({ kind, code = "", object = "", attached }: Topic): string {
+  return `${kind} ${code} ${object} ${attached ? "attached" : ""}`;
+}
+
+export function subjectKey(subject: Subject): string {
+  return `${topicKey(subject)} ${subject.service ?? ""}`;
+}
+
+export function isFailure({ level }: Pick<State, "level">): boolean {
+  return level === "critical" || level === "warning";
+}
+
+/** Whether a later entry is expected to end this one. A promotion and a planned move may last for ever. */
+export function beginsState(entry: Pick<State, "kind" | "level">): boolean {
+  return isFailure(entry) || (entry.level === "info" && (entry.kind === "drain" || entry.kind === "pause"));
+}
+
+/** Whether a service of this namespace may be among those that the entry does not list. */
+export function mayOmit({ count, services, namespace }: Entry, wanted: string): boolean {
+  return count > services.length && (namespace ?? wanted) === wanted;
+}
+
+export function gapEntry(atMs: number, endMs: number, message = "No daemon recorded"): Entry {
+  return { kind: "gap", level: "unknown", message, atMs, endMs, count: 0, services: [] };
+}
+
+export function byTime(a: Pick<Entry, "atMs">, b: Pick<Entry, "atMs">): number {
+  return a.atMs - b.atMs;
+}

@@ -1,0 +1,83 @@
+import { timeText } from "../runtime/format-time.ts";
+import { listText } from "../text/printable.ts";
+import { type Entry, type Level, MAX_AGE_MS } from "./entry.ts";
+import type { HistoryDocument, ReportedEntry } from "./report.ts";
+
+const MARKS: Readonly<Record<Level, string>> = {
+  critical: "✗",
+  warning: "!",
+  info: "-",
+  unknown: "?",
+  ok: "✓",
+};
+
+/** The text form of `/history`. */
+export function historyText(history: HistoryDocument): string {
+  const lines = history.entries.map((entry) => `${timeText(entry.atMs)}  ${entryLine(entry, history.scope)}`);
+  return `${[...(lines.length > 0 ? lines : ["No entries"]), ...listNotes([history])].join("\n")}\n`;
+}
+
+/** For example `! shop/cart: Traffic moved from east to west: …`. */
+export function entryLine(entry: ReportedEntry, scope?: string, maxNames?: number): string {
+  const names = entry.count === 0 ? "" : `${servicesText(entry, scope, maxNames)}: `;
+  return `${MARKS[shownLevel(entry)] ?? MARKS.unknown} ${names}${messageText(entry)}`;
+}
+
+/** A move that was not written must not look like a success. */
+export function shownLevel({ level, unwritten }: ReportedEntry): Level {
+  return unwritten && level !== "critical" ? "warning" : level;
+}
+
+export function servicesText({ count, services, attached }: Entry, scope = "", maxNames = 2): string {
+  if (services.length === 0) return `${count} services, perhaps including ${scope}`;
+  const named = services.slice(0, maxNames);
+  const more = count > named.length ? ` and ${(count - named.length).toLocaleString("en")} more` : "";
+  return `${attached ? "Service " : ""}${named.join(", ")}${more}`;
+}
+
+export function messageText({ kind, message, atMs, endMs = atMs, lasting, lastedMs }: ReportedEntry): string {
+  if (kind === "gap") return endMs > atMs ? `${message} for up to ${lengthText(endMs - atMs)}` : message;
+  if (lasting) return `${message} (ongoing)`;
+  return lastedMs === undefined ? message : `${message} (after ${lengthText(lastedMs)})`;
+}
+
+/** For example `42 s`, `3 min 5 s` or `2 h 10 min`. */
+export function lengthText(ms: number): string {
+  const seconds = Math.max(1, Math.round(ms / 1_000));
+  const parts = [
+    [Math.floor(seconds / 86_400), "d"],
+    [Math.floor(seconds / 3_600) % 24, "h"],
+    [Math.floor(seconds / 60) % 60, "min"],
+    [seconds % 60, "s"],
+  ] as const;
+  const first = parts.findIndex(([count]) => count > 0);
+  return parts
+    .slice(first, first + 2)
+    .flatMap(([count, unit]) => (count > 0 ? `${count} ${unit}` : []))
+    .join(" ");
+}
+
+/** Says what the histories lack. */
+export function listNotes(histories: readonly HistoryDocument[]): readonly string[] {
+  const recent = histories.filter(
+    ({ beganMs, nowMs, sinceSeconds = Infinity }) =>
+      nowMs - beganMs < Math.min(sinceSeconds * 1_000, MAX_AGE_MS),
+  );
+  const beganMs = Math.max(...recent.map((each) => each.beganMs));
+  return [
+    ...(recent.length > 0
+      ? [`Recorded in ${listText(recent.map(({ cluster }) => cluster))} since ${timeText(beganMs)}`]
+      : []),
+    ...histories.flatMap(({ cluster, dropped }) => {
+      const scopes = dropped.map(
+        ({ scope, untilMs }) => `${scope === "*" ? "any kind" : scope} until ${timeText(untilMs)}`,
+      );
+      return scopes.length === 0 ? [] : `${cluster} has dropped entries of ${listText(scopes)}`;
+    }),
+    ...histories.flatMap(({ cluster, notStored }) =>
+      notStored === undefined
+        ? []
+        : `Nothing is stored in ${cluster}, so a restart loses new entries: ${notStored}`,
+    ),
+  ];
+}

@@ -1,0 +1,66 @@
+import { byTime, type Entry, type History, topicKey } from "./entry.ts";
+import { LastEntries } from "./last-entries.ts";
+import { applyLimits } from "./limits.ts";
+import type { StoredHistory } from "./stored.ts";
+
+/** Two daemons record one change within this time: each looks for problems every 5 s, and their clocks differ. */
+export const SAME_CHANGE_MS = 7_000;
+
+/** Adds entries, except those that repeat a known state: each new process reports all states that it finds. */
+export function append(history: History, added: readonly Entry[], nowMs: number): History {
+  const isAdded = new Set(added);
+  const last = new LastEntries();
+  const entries: Entry[] = [];
+  for (const entry of [...history.entries, ...added].sort(byTime)) {
+    if (isAdded.has(entry) && last.before(entry).every((before) => repeats(entry, before))) continue;
+    last.add(entry);
+    entries.push(entry);
+  }
+  return applyLimits({ ...history, entries }, nowMs);
+}
+
+function repeats(entry: Entry, before: Entry | undefined): boolean {
+  const { kind, level, count, message } = entry;
+  if (kind === "gap" || kind === "move" || kind === "promotion") return false;
+  if (before === undefined) return level === "ok" && count === 0;
+  return (
+    before.level === level &&
+    (level !== "info" || count > 1 || before.count > 1 || before.message === message)
+  );
+}
+
+/**
+ * Combines what another process has stored with what this one has recorded. The stored entries count until `stored.untilMs`, and
+ * the own ones after that, and in the stored gaps.
+ * @param recordingSinceMs since when this process has recorded without an interruption
+ */
+export function merge(
+  stored: StoredHistory,
+  own: History,
+  recordingSinceMs: number,
+  nowMs: number,
+): { readonly history: History; readonly hasFilledGap: boolean } {
+  const filled = stored.entries.filter(({ kind, atMs }) => kind === "gap" && atMs > recordingSinceMs);
+  const unknown = [...filled, { atMs: stored.untilMs, endMs: undefined }];
+  const isUnknown = (timeMs: number): boolean =>
+    unknown.some(({ atMs, endMs = Infinity }) => timeMs >= atMs - SAME_CHANGE_MS && timeMs <= endMs);
+  const entries = stored.entries.filter((entry) => !filled.includes(entry));
+  const added = withoutCopies(own.entries, entries).filter(({ atMs }) => isUnknown(atMs));
+  const dropped = [...stored.dropped, ...own.dropped.filter(({ untilMs }) => isUnknown(untilMs))];
+  return {
+    history: append({ beganMs: stored.beganMs, entries, dropped }, added, nowMs),
+    hasFilledGap: filled.length > 0,
+  };
+}
+
+/** Each stored entry stands for at most one own entry, so that a change that really happened twice stays. */
+export function withoutCopies(own: readonly Entry[], stored: readonly Entry[]): readonly Entry[] {
+  const keyOf = (entry: Entry): string => `${topicKey(entry)} ${entry.level} ${entry.services[0] ?? ""}`;
+  const unmatched = Map.groupBy(stored, keyOf);
+  return own.filter((entry) => {
+    const candidates = unmatched.get(keyOf(entry)) ?? [];
+    const at = candidates.findIndex(({ atMs }) => Math.abs(atMs - entry.atMs) <= SAME_CHANGE_MS);
+    if (at >= 0) candidates.splice(at, 1);
+    return at < 0;
+  });
+}

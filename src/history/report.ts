@@ -1,0 +1,113 @@
+import { isServiceName, namespaceOf } from "../model/names.ts";
+import {
+  beginsState,
+  type Entry,
+  type History,
+  mayOmit,
+  type Subject,
+  subjectKey,
+  topicKey,
+} from "./entry.ts";
+import { LastEntries } from "./last-entries.ts";
+import { markUnwrittenMoves } from "./unwritten-moves.ts";
+
+export interface ReportedEntry extends Entry {
+  /** The state that it began has not ended, for at least one of its services. */
+  readonly lasting?: true;
+  /** For the end of a state: how long that state lasted. */
+  readonly lastedMs?: number;
+  /** For a move: writes to the Kubernetes API failed at that time. */
+  readonly unwritten?: true;
+}
+
+export interface HistoryQuery {
+  /** Leaves out what was over longer ago. */
+  readonly sinceSeconds?: number | undefined;
+  /** A service or a namespace. Entries about whole clusters are always included. */
+  readonly scope?: string | undefined;
+}
+
+/** The response of `/history`. */
+export interface HistoryDocument extends History, HistoryQuery {
+  readonly cluster: string;
+  readonly peers: readonly string[];
+  readonly nowMs: number;
+  readonly entries: readonly ReportedEntry[];
+  /** Why new entries are only in the daemon's memory. */
+  readonly notStored?: string | undefined;
+}
+
+/** @param current the states that last now, which a large entry may not list */
+export function reportHistory(
+  history: History,
+  { sinceSeconds = Infinity, scope }: HistoryQuery,
+  current: Iterable<Subject>,
+  nowMs: number,
+): Pick<HistoryDocument, keyof History> {
+  const sinceMs = nowMs - sinceSeconds * 1_000;
+  const entries = history.entries.flatMap((entry) => narrow(entry, scope) ?? []);
+  const inScope = [...current].filter(({ service }) => service !== undefined && overlaps(service, scope));
+  return {
+    beganMs: history.beganMs,
+    entries: markUnwrittenMoves(addDurations(entries, inScope)).filter((entry) => reaches(entry, sinceMs)),
+    dropped: history.dropped.filter((each) => each.untilMs >= sinceMs && overlaps(each.scope, scope)),
+  };
+}
+
+/** Whether an entry, or the state that it began, is not older than a time. */
+export function reaches({ lasting, atMs, endMs = atMs }: ReportedEntry, sinceMs: number): boolean {
+  return lasting === true || endMs >= sinceMs;
+}
+
+/** Removes the services outside the scope. A large entry that may concern the scope keeps its count. */
+function narrow(entry: Entry, scope: string | undefined): Entry | undefined {
+  if (scope === undefined || entry.count === 0) return entry;
+  const services = entry.services.filter((service) => overlaps(service, scope));
+  const mayHaveMore = isServiceName(scope)
+    ? services.length === 0 && mayOmit(entry, namespaceOf(scope))
+    : mayOmit(entry, scope);
+  if (mayHaveMore) return { ...entry, services };
+  return services.length === 0 ? undefined : { ...entry, services, count: services.length };
+}
+
+function overlaps(name: string, scope = "*"): boolean {
+  const contains = (outer: string, inner: string): boolean => outer === "*" || inner.startsWith(`${outer}/`);
+  return name === scope || contains(name, scope) || contains(scope, name);
+}
+
+function addDurations(entries: readonly Entry[], current: readonly Subject[]): readonly ReportedEntry[] {
+  const last = new LastEntries();
+  const endsMs = new Map<Entry, number>();
+  /** For an entry that continues or ends a state: when the first entry began that state. */
+  const startsMs = new Map<Entry, number>();
+  for (const entry of entries) {
+    const ended = [...last.add(entry)].filter(beginsState);
+    for (const each of ended) endsMs.set(each, entry.atMs);
+    if (ended.length > 0)
+      startsMs.set(entry, Math.max(...ended.map((each) => startsMs.get(each) ?? each.atMs)));
+  }
+  const lasting = findLasting(entries, last, current);
+  return entries.map((entry): ReportedEntry => {
+    if (lasting.has(entry)) return { ...entry, lasting: true };
+    const startMs = entry.level === "ok" ? startsMs.get(entry) : undefined;
+    if (startMs !== undefined) return { ...entry, lastedMs: entry.atMs - startMs };
+    return { ...entry, endMs: endsMs.get(entry) ?? entry.endMs };
+  });
+}
+
+function findLasting(
+  entries: readonly Entry[],
+  last: LastEntries,
+  current: readonly Subject[],
+): ReadonlySet<Entry> {
+  const open = new Map(last.open().map(({ subject, entry }) => [subjectKey(subject), entry]));
+  const newestFirst = Map.groupBy(entries.filter(beginsState).reverse(), topicKey);
+  const unlisted = current.flatMap((subject) => {
+    if (open.has(subjectKey(subject))) return [];
+    const service = subject.service!;
+    const mayInclude = (entry: Entry): boolean =>
+      mayOmit(entry, namespaceOf(service)) || entry.services.includes(service);
+    return newestFirst.get(topicKey(subject))?.find(mayInclude) ?? [];
+  });
+  return new Set([...open.values(), ...unlisted]);
+}

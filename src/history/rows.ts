@@ -1,0 +1,41 @@
+import { byTime, topicKey } from "./entry.ts";
+import { withoutDetails } from "./group-changes.ts";
+import { SAME_CHANGE_MS } from "./merge.ts";
+import type { HistoryDocument, ReportedEntry } from "./report.ts";
+
+/** An entry that one or more clusters have recorded. The times are those of the first. */
+export interface Row extends ReportedEntry {
+  readonly seenIn: string[];
+}
+
+/** Makes one timeline of several histories. The entries of one cluster about one subject keep their order. */
+export function combineHistories(histories: readonly HistoryDocument[]): readonly Row[] {
+  const all = histories.flatMap(({ cluster, entries }) =>
+    entries.map((entry) => ({ ...entry, seenIn: [cluster] })),
+  );
+  const rows: Row[] = [];
+  const bySubject = new Map<string, Row[]>();
+  for (const next of all.sort(byTime)) {
+    const cluster = next.seenIn[0]!;
+    const earlier = bySubject.getOrInsert(`${topicKey(next)} ${next.count} ${next.services.join()}`, []);
+    const lastUnfit = earlier.findLastIndex(
+      (row) => row.seenIn.includes(cluster) || !isClose(row.atMs, next.atMs),
+    );
+    const same = earlier.slice(lastUnfit + 1).find((row) => isSame(row, next));
+    if (same === undefined) {
+      earlier.push(next);
+      rows.push(next);
+    } else same.seenIn.push(cluster);
+  }
+  for (const { seenIn } of rows) seenIn.sort();
+  return rows;
+}
+
+function isSame(a: Row, b: Row): boolean {
+  const hasSameEnd = a.lasting === b.lasting && isClose(a.endMs ?? 0, b.endMs ?? 0);
+  return a.level === b.level && hasSameEnd && withoutDetails(a.message) === withoutDetails(b.message);
+}
+
+function isClose(aMs: number, bMs: number): boolean {
+  return Math.abs(aMs - bMs) <= SAME_CHANGE_MS;
+}

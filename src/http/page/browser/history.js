@@ -1,0 +1,234 @@
+/** @import { Lane, Timeline } from "../timeline.ts" */
+/** @import { Answer } from "./requests.js" */
+/** @import { Choose } from "./url-state.js" */
+import { h } from "preact";
+import { Card, durationText, icon, note, shortenTimes, tableHead } from "./elements.js";
+import { isCurrent, useRequest } from "./requests.js";
+
+const POLL_MS = 5_000;
+const MAX_TICKS = 7;
+const DAY_SECONDS = 86_400;
+const TICK_STEPS_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 14_400, 43_200];
+/** A span that takes less of the bar has no room for its label. */
+const MIN_LABELLED_PERCENT = 12;
+/** A span covers those with the levels before its own. */
+const LAYERS = ["unknown", "info", "warning", "critical"];
+
+/** @param {{ range: string, choose: Choose }} props */
+export function History({ range, choose }) {
+  /** @type {Answer<Timeline>} */
+  const answer = useRequest(`page/history?range=${range}`, { intervalMs: POLL_MS });
+  const timeline = answer.value;
+  const card = { id: "history", title: "History" };
+  if (timeline === undefined)
+    return answer.error === undefined ? null : h(Card, { ...card, aside: note(answer.error) });
+  const { headlines, lanes, rows, nowMs } = timeline;
+  const notes = [
+    ...(isCurrent(answer) ? [] : [`Not updated since ${clockText(nowMs)} UTC`]),
+    ...timeline.notes,
+  ];
+  return h(
+    Card,
+    { ...card, aside: rangeButtons(timeline, choose) },
+    headlines.length > 0 &&
+      h(
+        "ul",
+        { class: "headlines" },
+        headlines.map((span) => headline(span, nowMs)),
+      ),
+    h(
+      "div",
+      { class: "lanes" },
+      lanes.map((each) => lane(each, timeline)),
+      axis(timeline),
+    ),
+    rows.length > 0 &&
+      h(
+        "div",
+        { class: "scroll", tabindex: 0 },
+        h(
+          "table",
+          null,
+          tableHead(["Time (UTC)", "What happened", "Seen in"]),
+          h("tbody", null, rows.map(entryRow)),
+        ),
+      ),
+    h(
+      "footer",
+      null,
+      note(shortenTimes([...(rows.length === 0 ? ["No entries in this time"] : []), ...notes].join(". "))),
+      legend(),
+    ),
+  );
+}
+
+/**
+ * @param {Timeline} timeline
+ * @param {Choose} choose
+ */
+function rangeButtons({ incidents, range: shown }, choose) {
+  const ranges = [
+    ...incidents.map((fromMs) => ({
+      range: String(fromMs),
+      title: `Incident at ${clockText(fromMs).slice(0, -3)}`,
+    })),
+    { range: "day", title: "24 hours" },
+    { range: "month", title: "30 days" },
+  ];
+  return h(
+    "div",
+    { class: "ranges", role: "group", "aria-label": "Shown time" },
+    ranges.map(({ range, title }) =>
+      h("button", { "aria-pressed": range === shown, onClick: () => choose({ range }) }, title),
+    ),
+  );
+}
+
+/**
+ * @param {Lane["spans"][number]} span
+ * @param {number} nowMs
+ */
+function headline(span, nowMs) {
+  const state = span.isLasting ? "ongoing" : `ended ${durationText(nowMs - span.toMs)} ago`;
+  return h(
+    "li",
+    { class: span.level },
+    h("p", null, h("strong", null, span.isCluster ? `Cluster ${span.lane}` : span.lane), `: ${span.label}`),
+    h("p", { class: "length" }, `for ${span.length}`),
+    note(`${periodText(span)} · ${state}`),
+  );
+}
+
+/**
+ * @param {Lane} lane
+ * @param {Timeline} timeline
+ */
+function lane({ name, isCluster, spans }, timeline) {
+  const { fromMs, beganMs } = timeline;
+  return h(
+    "div",
+    { class: isCluster ? "lane of-cluster" : "lane of-service", "data-lane": name },
+    h("span", { title: name }, name),
+    h(
+      "div",
+      { class: "track ok" },
+      ticksOf(timeline).map((atMs) => h("i", { style: { left: `${percentOf(atMs, timeline)}%` } })),
+      beganMs > fromMs &&
+        h("div", { class: "span unknown", style: { width: `${percentOf(beganMs, timeline)}%` } }),
+      spans
+        .toSorted((a, b) => LAYERS.indexOf(a.level) - LAYERS.indexOf(b.level))
+        .map((span, at, all) => bar(span, all.slice(at + 1), timeline)),
+    ),
+  );
+}
+
+/**
+ * @param {Lane["spans"][number]} span
+ * @param {Lane["spans"]} above the spans that are drawn later
+ * @param {Timeline} timeline
+ */
+function bar(span, above, timeline) {
+  const left = percentOf(span.fromMs, timeline);
+  const width = percentOf(span.toMs, timeline) - left;
+  const covers = above.filter(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs);
+  const visibleWidth = Math.min(width, ...covers.map(({ fromMs }) => percentOf(fromMs, timeline) - left));
+  const text = span.level === "unknown" ? span.label : `${span.label} · ${span.length}`;
+  const title = `${text}, ${periodText(span)}`;
+  // The minimum width of a short span must not push it over the end of the bar.
+  const style = { left: `min(${left}%, 100% - 4px)`, width: `${width}%` };
+  return h(
+    "div",
+    { class: `span ${span.level}`, role: "img", "aria-label": title, title, style },
+    visibleWidth >= MIN_LABELLED_PERCENT && h("span", null, text),
+  );
+}
+
+/** @param {Timeline} timeline */
+function axis(timeline) {
+  const seconds = stepOf(timeline) / 1_000;
+  const textOf = (/** @type {number} */ atMs) => {
+    const text = new Date(atMs).toISOString();
+    return atMs % (DAY_SECONDS * 1_000) === 0 ? text.slice(5, 10) : text.slice(11, seconds < 60 ? 19 : 16);
+  };
+  return h(
+    "div",
+    { class: "lane axis note", "aria-hidden": true },
+    h("span", null, `${new Date(timeline.fromMs).toISOString().slice(0, 10)}, UTC`),
+    h(
+      "div",
+      null,
+      ticksOf(timeline).map((atMs) =>
+        h("time", { style: { left: `${percentOf(atMs, timeline)}%` } }, textOf(atMs)),
+      ),
+      timeline.toMs === timeline.nowMs && h("strong", null, "now"),
+    ),
+  );
+}
+
+function legend() {
+  const items = {
+    ok: "normal",
+    critical: "failed",
+    warning: "failed over or impaired",
+    info: "drained or paused",
+    unknown: "not recorded",
+  };
+  return h(
+    "div",
+    { class: "legend" },
+    Object.entries(items).map(([level, text]) => h("span", null, h("i", { class: `swatch ${level}` }), text)),
+  );
+}
+
+/** @param {Timeline["rows"][number]} row */
+function entryRow({ atMs, level, services, message, seenIn }) {
+  const text = h("span", null, services && [h("strong", null, services), " "], shortenTimes(message));
+  return h(
+    "tr",
+    null,
+    h("td", null, clockText(atMs)),
+    h("td", null, h("div", null, icon(level), text)),
+    h("td", null, seenIn),
+  );
+}
+
+/** @param {Timeline} timeline */
+function stepOf({ fromMs, toMs }) {
+  const least = (toMs - fromMs) / 1_000 / MAX_TICKS;
+  return (
+    1_000 * (TICK_STEPS_SECONDS.find((step) => step >= least) ?? Math.ceil(least / DAY_SECONDS) * DAY_SECONDS)
+  );
+}
+
+/**
+ * Round times, except near the ends of the axis, where a label has no room.
+ * @param {Timeline} timeline
+ */
+function ticksOf(timeline) {
+  const stepMs = stepOf(timeline);
+  return Array.from(
+    { length: MAX_TICKS },
+    (_, at) => (Math.ceil(timeline.fromMs / stepMs) + at) * stepMs,
+  ).filter((atMs) => Math.abs(percentOf(atMs, timeline) - 50) < 44);
+}
+
+/**
+ * @param {number} atMs
+ * @param {Timeline} timeline
+ */
+function percentOf(atMs, { fromMs, toMs }) {
+  return Math.min(100, Math.max(0, (100 * (atMs - fromMs)) / (toMs - fromMs)));
+}
+
+/** @param {Lane["spans"][number]} span */
+function periodText({ fromMs, toMs, isLasting }) {
+  return isLasting ? `since ${clockText(fromMs)} UTC` : `${clockText(fromMs)} to ${clockText(toMs)} UTC`;
+}
+
+/**
+ * The time of day in UTC, after its date unless that is today's.
+ * @param {number} atMs
+ */
+function clockText(atMs) {
+  return shortenTimes(new Date(atMs).toISOString()).replace(/\sUTC$/, "");
+}

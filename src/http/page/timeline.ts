@@ -1,0 +1,146 @@
+import { DAY_MS, isFailure, LEVELS, type Level, MAX_AGE_MS } from "../../history/entry.ts";
+import { lengthText, listNotes, messageText, servicesText, shownLevel } from "../../history/history-text.ts";
+import { type HistoryDocument, reaches } from "../../history/report.ts";
+import { combineHistories, type Row } from "../../history/rows.ts";
+import { listText } from "../../text/printable.ts";
+import { escapeStrings } from "../../text/safe-text.ts";
+import { findSpans, type Period, type Span } from "./spans.ts";
+
+/** Failures with less time between them are one incident. */
+const CALM_MS = 300_000;
+const MAX = { incidents: 4, headlines: 4, clusterLanes: 12, serviceLanes: 6, rows: 100 } as const;
+const RANGES_MS: ReadonlyMap<string, number> = new Map([
+  ["day", DAY_MS],
+  ["month", MAX_AGE_MS],
+]);
+
+export interface Lane {
+  readonly name: string;
+  readonly isCluster: boolean;
+  readonly spans: readonly (Span & { readonly length: string })[];
+}
+
+/** The response of `/page/history`. */
+export interface Timeline extends Period {
+  /** `day`, `month`, or the start of an incident. */
+  readonly range: string;
+  readonly nowMs: number;
+  /** Nothing is known about the time before this. */
+  readonly beganMs: number;
+  /** The starts of the latest incidents. */
+  readonly incidents: readonly number[];
+  readonly headlines: Lane["spans"];
+  readonly lanes: readonly Lane[];
+  readonly rows: readonly {
+    readonly atMs: number;
+    readonly level: Level;
+    readonly services: string;
+    readonly message: string;
+    readonly seenIn: string;
+  }[];
+  readonly notes: readonly string[];
+}
+
+/**
+ * @param histories at least one
+ * @param range see {@link Timeline.range}. By default the last incident of the last day, or else that day
+ */
+export function buildTimeline(histories: readonly HistoryDocument[], range: string): Timeline {
+  const nowMs = Math.max(...histories.map((each) => each.nowMs));
+  const beganMs = Math.min(...histories.map((each) => each.beganMs));
+  const allRows = combineHistories(histories);
+  const allSpans = findSpans(allRows, histories, nowMs);
+  const incidents = findIncidents(allSpans);
+  const shown = choosePeriod(range, incidents, beganMs, nowMs);
+  const rows = allRows.filter((row) => row.atMs <= shown.toMs && reaches(row, shown.fromMs));
+  const spans = allSpans
+    .filter(({ fromMs, toMs }) => fromMs <= shown.toMs && toMs >= shown.fromMs)
+    .map((span) => ({ ...span, length: lengthText(span.toMs - span.fromMs) }));
+  const clusters = toLanes(
+    spans,
+    true,
+    histories.flatMap(({ cluster, peers }) => [cluster, ...peers]),
+  );
+  const services = toLanes(spans, false, []);
+  const lanes = [...clusters.slice(0, MAX.clusterLanes), ...services.slice(0, MAX.serviceLanes)];
+  const hiddenCount = clusters.length + services.length - lanes.length;
+  return escapeStrings({
+    ...shown,
+    nowMs,
+    beganMs,
+    incidents: incidents.slice(-MAX.incidents).map(({ fromMs }) => fromMs),
+    headlines: lanes.flatMap((lane) => findWorst(lane.spans) ?? []).slice(0, MAX.headlines),
+    lanes,
+    rows: rows.slice(-MAX.rows).map(showRow),
+    notes: [
+      ...(hiddenCount > 0 ? [`${hiddenCount} more bars are not shown`] : []),
+      ...(rows.length > MAX.rows
+        ? [`kubectl causeway history lists ${rows.length - MAX.rows} earlier entries`]
+        : []),
+      ...listNotes(histories.map((each) => ({ ...each, sinceSeconds: (nowMs - shown.fromMs) / 1_000 }))),
+    ],
+  });
+}
+
+function findIncidents(spans: readonly Span[]): readonly Period[] {
+  const incidents: { fromMs: number; toMs: number }[] = [];
+  let calmFromMs = -Infinity;
+  for (const { fromMs, toMs, isLasting } of spans.filter(isFailure)) {
+    if (fromMs > calmFromMs + CALM_MS) incidents.push({ fromMs, toMs });
+    else incidents.at(-1)!.toMs = Math.max(incidents.at(-1)!.toMs, toMs);
+    // A service that has been broken for weeks must not make one incident of all later failures.
+    calmFromMs = Math.max(calmFromMs, isLasting ? fromMs : toMs);
+  }
+  return incidents;
+}
+
+function choosePeriod(
+  range: string,
+  incidents: readonly Period[],
+  beganMs: number,
+  nowMs: number,
+): Period & Pick<Timeline, "range"> {
+  const incident =
+    incidents.find(({ fromMs }) => Math.abs(fromMs - Number(range)) < CALM_MS) ??
+    incidents.findLast(({ toMs }) => toMs >= nowMs - DAY_MS);
+  if (RANGES_MS.has(range) || incident === undefined) {
+    const name = RANGES_MS.has(range) ? range : "day";
+    const fromMs = Math.max(nowMs - RANGES_MS.get(name)!, Math.min(beganMs, nowMs - 60_000));
+    return { range: name, fromMs, toMs: nowMs };
+  }
+  const { fromMs, toMs } = incident;
+  const marginMs = Math.max((toMs - fromMs) / 4, 10_000);
+  return { range: String(fromMs), fromMs: fromMs - marginMs, toMs: Math.min(toMs + marginMs, nowMs) };
+}
+
+/** The lanes with the worst spans come first. */
+function toLanes(spans: Lane["spans"], isCluster: boolean, names: readonly string[]): readonly Lane[] {
+  const byName = Map.groupBy(
+    spans.filter((span) => span.isCluster === isCluster),
+    ({ lane }) => lane,
+  );
+  const rankOf = (lane: Lane): number => LEVELS.indexOf(findWorst(lane.spans)?.level ?? "ok");
+  return [...new Set([...byName.keys(), ...names])]
+    .sort()
+    .map((name) => ({ name, isCluster, spans: byName.get(name) ?? [] }))
+    .sort((a, b) => rankOf(a) - rankOf(b));
+}
+
+/** The longest of the spans with the worst level. Gaps do not count. */
+function findWorst(spans: Lane["spans"]): Lane["spans"][number] | undefined {
+  return spans
+    .filter(({ level }) => level !== "unknown")
+    .sort(
+      (a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) || b.toMs - b.fromMs - (a.toMs - a.fromMs),
+    )[0];
+}
+
+function showRow(row: Row): Timeline["rows"][number] {
+  return {
+    atMs: row.atMs,
+    level: shownLevel(row),
+    services: row.count === 0 ? "" : servicesText(row, "", 3),
+    message: messageText(row),
+    seenIn: listText(row.seenIn),
+  };
+}

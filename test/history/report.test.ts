@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Change, Level } from "../../src/history/entry.ts";
+import { groupChanges } from "../../src/history/group-changes.ts";
+import { entryLine } from "../../src/history/history-text.ts";
+import { reportHistory } from "../../src/history/report.ts";
+import { combineHistories } from "../../src/history/rows.ts";
+import { change, documentOf, record } from "./builders.ts";
+
+function many(
+  atMs: number,
+  level: Level,
+  causeOf = (at: number) => `west has 0 of ${at} endpoints ready`,
+): readonly Change[] {
+  return Array.from({ length: 1_000 }, (_, at) =>
+    change(`team${at % 10}/s${at}`, atMs + at, level, causeOf(at)),
+  );
+}
+
+test("groupChanges makes one entry for one cause, whatever the numbers of pods are", () => {
+  assert.deepEqual(
+    groupChanges([...many(0, "warning"), ...many(2_000, "ok")]).map(({ count }) => count),
+    [1_000, 1_000],
+  );
+});
+
+test("groupChanges limits the number of causes, and keeps the order of each service", () => {
+  const entries = groupChanges(many(0, "warning", (at) => `cause${at}`));
+  assert.equal(entries.length, 49);
+  assert.match(entries.at(-1)!.message, /the others have various causes/);
+  const flaps = [change("a/b", 0), change("a/b", 1, "ok"), change("a/b", 2)];
+  assert.deepEqual(
+    groupChanges(flaps).map(({ level }) => level),
+    ["warning", "ok", "warning"],
+  );
+});
+
+test("a report on one service says if a large entry may include it, and leaves out other services", () => {
+  const linesOf = (scope: string): readonly string[] =>
+    documentOf([...many(0, "warning"), change("shop/db", 60_000)], 70_000, { scope }).entries.map(
+      (entry) => entryLine(entry, scope).split(":")[0]!,
+    );
+  assert.deepEqual(linesOf("team0/s0"), ["! team0/s0"]);
+  assert.deepEqual(linesOf("team9/s999"), ["! 1000 services, perhaps including team9/s999"]);
+});
+
+test("an old, large entry is reported while one service that it does not list has not returned", () => {
+  const away = many(0, "warning");
+  const history = record([...away, ...many(60_000, "ok").slice(0, -1)]);
+  const report = (current: readonly Change[]) =>
+    reportHistory(history, { sinceSeconds: 1 }, current, 1e6).entries;
+  assert.deepEqual(report([]), []);
+  assert.deepEqual(
+    report(away.slice(-1)).map(({ count, lasting }) => [count, lasting]),
+    [[1_000, true]],
+  );
+});
+
+test("combineHistories shows an equal change of two clusters once, and a repeated one twice", () => {
+  const flaps = (fromMs: number) =>
+    (["warning", "ok", "warning"] as const).map((level, at) => change("a/b", fromMs + at * 1_000, level));
+  const rows = combineHistories([
+    documentOf(flaps(0), 9_000),
+    { ...documentOf(flaps(1_500), 9_000), cluster: "north" },
+  ]);
+  assert.deepEqual(
+    rows.map(({ level, seenIn }) => `${level} ${seenIn.join()}`),
+    ["warning east,north", "ok east,north", "warning east,north"],
+  );
+});
