@@ -107,7 +107,7 @@ test("serveHttp answers probes while another client exceeds the limits", async (
       explain: () => undefined,
       lookUpName: () => undefined,
       history: () => undefined,
- trace: () => undefined,
+      trace: () => undefined,
       whyNotImported: () => "",
       known: () => ({ cluster: new Set(), region: new Set(), zone: new Set() }),
       whatIf: async () => undefined,

@@ -9,12 +9,19 @@ export interface CommandResult {
   readonly stderr: string;
 }
 
-/** Runs a command of `causeway` in this process and captures its output. Only one command may run at a time. */
-export function causeway(...args: readonly string[]): Promise<CommandResult> {
-  return causewayInColumns(Number.POSITIVE_INFINITY, ...args);
+/** The end of `explain` and `status`, which comes from the history. */
+const PAST = /(?<=\n)\n(Last changes\. |Failures in the last day ).*/s;
+
+/**
+ * Runs a command of `causeway` in this process and captures its output. Only one command may run at a time. It omits the lines about
+ * the past, so that a test of the present state cannot match the failure of an earlier test.
+ */
+export async function causeway(...args: readonly string[]): Promise<CommandResult> {
+  const result = await causewayInColumns(Number.POSITIVE_INFINITY, ...args);
+  return { ...result, stdout: result.stdout.replace(PAST, "") };
 }
 
-/** Like {@link causeway}, as on a terminal of this width. */
+/** Like {@link causeway}, but with the whole output, as on a terminal of this width. */
 export async function causewayInColumns(columns: number, ...args: readonly string[]): Promise<CommandResult> {
   using _ = useKuberc();
   const width = mock.method(screen, "widthOf", () => columns);

@@ -44,8 +44,8 @@ export class HistoryRecorder implements AsyncDisposable {
     this.#observer = observer;
     pipeline.on("membersChanged", (members) => this.#guard(() => observer.membersChanged(members)));
     pipeline.on("clusterChanged", ({ kind }) => {
- if (kind === "policy") this.#guard(() => observer.membersChanged());
-});
+      if (kind === "policy") this.#guard(() => observer.membersChanged());
+    });
     pipeline.on("reported", (change) => this.#guard(() => observer.serviceChanged(change)));
     pipeline.on("attachmentChanged", (change) => {
       const atMs = clock.wall();

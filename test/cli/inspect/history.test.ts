@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { HistoryDocument } from "../../../src/history/report.ts";
 import { change, documentOf, MARKUP } from "../../history/builders.ts";
 import { facts, imported } from "../../http/facts.ts";
+import { causewayInColumns } from "../../support/run-command.ts";
 import { expectCommand } from "../common/expect-command.ts";
 import { fakeCluster } from "../common/fake-cluster.ts";
 
@@ -20,15 +21,21 @@ function clusterWith(hoursAgo: number, more: Partial<HistoryDocument> = {}): Ret
   });
 }
 
+async function wholeOutput(...args: readonly string[]): Promise<string> {
+  const { code, stdout } = await causewayInColumns(Infinity, ...args, "--request-timeout=100s");
+  assert.equal(code, 0, stdout);
+  return stdout;
+}
+
 test("history, explain and a healthy status show last night's failover as text, and exit with 0", async () => {
   await using _ = await clusterWith(8);
   const moves =
     /Z +east +! shop\/cart: Traffic moved .*<b>bold<\/b>\\u001b\[2J\\u000aforged\\u202e\n.*✓ .*\(after 1 min 13 s\)\s*$/;
   await expectCommand("history", 0, moves);
-  await expectCommand("explain shop/cart", 0, /Last changes.* history shop\/cart/, moves);
-  await expectCommand(
-    "status",
-    0,
+  const explained = await wholeOutput("explain", "shop/cart");
+  for (const pattern of [/Last changes.* history shop\/cart/, moves]) assert.match(explained, pattern);
+  assert.match(
+    await wholeOutput("status"),
     /^Failures in the last day \(shop\/cart\), the latest at .*causeway history/m,
   );
   await expectCommand("history -n other", 0, /^No entries/);
@@ -37,7 +44,7 @@ test("history, explain and a healthy status show last night's failover as text, 
 test("an older failure appears only with --since, as a duration or a time", async () => {
   await using _ = await clusterWith(30);
   for (const command of ["status", "history"])
-    assert.doesNotMatch(await expectCommand(command, 0), /Failures|moved/);
+    assert.doesNotMatch(await wholeOutput(command), /Failures|moved/);
   for (const since of ["2d", new Date(Date.now() - 31 * HOUR_MS).toISOString()])
     await expectCommand(`history shop/cart --since ${since}`, 0, /Traffic moved/);
 });
