@@ -3,9 +3,10 @@ import { withoutDetails } from "./group-changes.ts";
 import { SAME_CHANGE_MS } from "./merge.ts";
 import type { HistoryDocument, ReportedEntry } from "./report.ts";
 
-/** An entry that one or more clusters have recorded. The times are those of the first. */
+/** An entry that one or more clusters have recorded. It has the time of the first, and the end of the last. */
 export interface Row extends ReportedEntry {
   readonly seenIn: string[];
+  endMs?: number | undefined;
 }
 
 /** Makes one timeline of several histories. The entries of one cluster about one subject keep their order. */
@@ -25,14 +26,17 @@ export function combineHistories(histories: readonly HistoryDocument[]): readonl
     if (same === undefined) {
       earlier.push(next);
       rows.push(next);
-    } else same.seenIn.push(cluster);
+    } else {
+      same.seenIn.push(cluster);
+      same.endMs &&= Math.max(same.endMs, next.endMs ?? 0);
+    }
   }
   for (const { seenIn } of rows) seenIn.sort();
   return rows;
 }
 
 function isSame(a: Row, b: Row): boolean {
-  const hasSameEnd = a.lasting === b.lasting && isClose(a.endMs ?? 0, b.endMs ?? 0);
+  const hasSameEnd = a.lasting === b.lasting && (a.kind !== "gap" || isClose(a.endMs ?? 0, b.endMs ?? 0));
   return a.level === b.level && hasSameEnd && withoutDetails(a.message) === withoutDetails(b.message);
 }
 

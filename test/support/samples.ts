@@ -16,6 +16,8 @@ const VARYING: readonly (readonly [RegExp, string])[] = [
   [/\b(\d+\.){3}\d+(:\d+)?|\bfd[\da-f]{2}:[\da-f:]+/g, "ADDRESS"],
   [/\bv?\d+\.\d+\.\d+\b/g, "VERSION"],
   [/<?\b(\d+(\.\d+)? ?(ms|s|min|m|h|d) *)+\b/g, " DURATION "],
+  // Whether `status` has this line depends on how the test has prepared the clusters.
+  [/^Failures in the last day .*/gm, ""],
   // The width of a column depends on its values.
   [/ +/g, " "],
   [/^ | $/gm, ""],

@@ -1,5 +1,6 @@
 import { beginsState, type Level } from "../../history/entry.ts";
 import { servicesText } from "../../history/history-text.ts";
+import { SAME_CHANGE_MS } from "../../history/merge.ts";
 import type { HistoryDocument } from "../../history/report.ts";
 import type { Row } from "../../history/rows.ts";
 import { kindOf, type ProblemCode } from "../../model/problems.ts";
@@ -48,12 +49,32 @@ export function findSpans(
         seenIn: [...new Set([...last.seenIn, ...span.seenIn])].sort(),
       };
   }
-  return [...joined.values()]
-    .flat()
-    .map((span) =>
-      span.label === "unreachable" ? { ...span, label: `unreachable from ${listText(span.seenIn)}` } : span,
-    )
+  const spans = [...joined.values()].flat();
+  const losses = Map.groupBy(
+    spans.filter(({ label }) => label === "unreachable"),
+    ({ lane }) => lane,
+  );
+  return spans
+    .filter((span) => span.label !== "unreachable" || !isSeenOnlyByLost(span, losses))
+    .map(withObservers)
     .sort((a, b) => a.fromMs - b.fromMs);
+}
+
+function withObservers(span: Span): Span {
+  const observers = listText(span.seenIn);
+  if (span.label === "unreachable") return { ...span, label: `unreachable from ${observers}` };
+  return span.isCluster || span.level === "info"
+    ? span
+    : { ...span, label: `${span.label} (clients in ${observers})` };
+}
+
+/** A cluster that is cut off records all others as unreachable. The side with more observers decides which bar shows the loss. */
+function isSeenOnlyByLost(span: Span, losses: ReadonlyMap<string, readonly Span[]>): boolean {
+  const explains = ({ seenIn, fromMs, toMs }: Span): boolean =>
+    seenIn.length > span.seenIn.length &&
+    fromMs <= span.fromMs + SAME_CHANGE_MS &&
+    toMs >= span.toMs - SAME_CHANGE_MS;
+  return span.seenIn.every((observer) => losses.get(observer)?.some(explains));
 }
 
 function spansOf(row: Row, clusters: ReadonlySet<string>, nowMs: number): readonly Span[] {

@@ -8,7 +8,7 @@ import { findSpans, type Period, type Span } from "./spans.ts";
 
 /** Failures with less time between them are one incident. */
 const CALM_MS = 300_000;
-const MAX = { incidents: 4, headlines: 4, clusterLanes: 12, serviceLanes: 6, rows: 100 } as const;
+const MAX = { incidents: 4, headlines: 3, clusterLanes: 12, serviceLanes: 6, rows: 100 } as const;
 const RANGES_MS: ReadonlyMap<string, number> = new Map([
   ["day", DAY_MS],
   ["month", MAX_AGE_MS],
@@ -119,20 +119,21 @@ function toLanes(spans: Lane["spans"], isCluster: boolean, names: readonly strin
     spans.filter((span) => span.isCluster === isCluster),
     ({ lane }) => lane,
   );
-  const rankOf = (lane: Lane): number => LEVELS.indexOf(findWorst(lane.spans)?.level ?? "ok");
   return [...new Set([...byName.keys(), ...names])]
     .sort()
     .map((name) => ({ name, isCluster, spans: byName.get(name) ?? [] }))
-    .sort((a, b) => rankOf(a) - rankOf(b));
+    .sort((a, b) => byGravity(findWorst(a.spans), findWorst(b.spans)));
 }
 
-/** The longest of the spans with the worst level. Gaps do not count. */
+/** Gaps do not count. */
 function findWorst(spans: Lane["spans"]): Lane["spans"][number] | undefined {
-  return spans
-    .filter(({ level }) => level !== "unknown")
-    .sort(
-      (a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) || b.toMs - b.fromMs - (a.toMs - a.fromMs),
-    )[0];
+  return spans.filter(({ level }) => level !== "unknown").sort(byGravity)[0];
+}
+
+/** The worst level first, and then the longest span. */
+function byGravity(a: Span | undefined, b: Span | undefined): number {
+  if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined);
+  return LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) || b.toMs - b.fromMs - (a.toMs - a.fromMs);
 }
 
 function showRow(row: Row): Timeline["rows"][number] {

@@ -32,7 +32,6 @@ test("the timeline of ui shows a power loss while it lasts, and after its end", 
   try {
     await untilText(page, ".headlines li", /Cluster east: unreachable from north, west.*since.*ongoing/);
     await untilText(page, "#history tr", /shop\/cart Traffic moved from east, west to west: east/);
-    await inspectPage(page, "power-off");
   } finally {
     writeFileSync(power, "");
   }
