@@ -4,8 +4,8 @@ import { DaemonError, type ErrorCode } from "../model/errors.ts";
 export class CommandError extends DaemonError {
   readonly details: readonly string[];
 
-  constructor(code: ErrorCode, message: string, details: readonly string[]) {
-    super(code, message);
+  constructor(code: ErrorCode, message: string, details: readonly string[], options?: ErrorOptions) {
+    super(code, message, options);
     this.details = details;
   }
 }

@@ -9,5 +9,5 @@ test("Kubectl reports a call that the time limit has stopped, also if a wrapper 
   // The child keeps the output open until it is closed, as the real kubectl behind a wrapper does.
   writeFileSync(`${cluster.folder}/kubectl`, "#!/bin/sh\nwhile printf ' '; do sleep 0.1; done &\n");
   await using kubectl = new Kubectl("east", { timeoutMs: 1_000 });
-  await assert.rejects(kubectl.list("pods"), /no answer within 1 s/);
+  await assert.rejects(kubectl.run(["logs", "pod/one"]), /no answer within 1 s/);
 });

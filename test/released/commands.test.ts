@@ -34,7 +34,7 @@ test("install --config keeps a blank group as 0.6.0 does, and resets a null grou
 test("JSON has an entry for each context as in 0.6.0, and the text counts each cluster once as in 0.7.0", async () => {
   await using cluster = await fakeCluster({ leader: {} });
   for (const [context, uid] of Object.entries({ east: "1", north: "2", east2: "1" }))
-    cluster.answer(`--context=${context} get --raw=/api/v1/namespaces/kube-system`, { metadata: { uid } });
+    cluster.answer(`${context} GET /api/v1/namespaces/kube-system`, { metadata: { uid } });
   const contexts = "--contexts=east,north,east2";
   for (const line of [
     "status",

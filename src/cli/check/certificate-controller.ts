@@ -1,4 +1,3 @@
-import { fields } from "../../text/json.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
 import { CERTIFICATE_SELECTOR, findCertificatePods, podStateText } from "../common/replicas.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
@@ -15,9 +14,9 @@ export async function checkCertificateController(
   commands: CommandsToCopy,
 ): Promise<CheckFinding | readonly CheckFinding[]> {
   const { kubectl, namespace } = daemon;
-  const deployment = await kubectl.get("deployment", NAME, namespace);
+  const deployment = await kubectl.api.get("Deployment", NAME, namespace);
   if (deployment === undefined) return checkAbsence(daemon, commands);
-  if (fields(deployment.spec).replicas === 0)
+  if (deployment.spec.replicas === 0)
     return {
       ...SUBJECT,
       result: "warning",
@@ -48,8 +47,8 @@ async function checkAbsence(
   { kubectl, namespace }: DaemonClient,
   commands: CommandsToCopy,
 ): Promise<readonly CheckFinding[]> {
-  if ((await kubectl.get("serviceaccount", NAME, namespace)) === undefined) return [];
-  if ((await kubectl.get("certificates.cert-manager.io", "causeway", namespace)) !== undefined) return [];
+  if ((await kubectl.api.get("ServiceAccount", NAME, namespace)) === undefined) return [];
+  if ((await kubectl.api.get("Certificate", "causeway", namespace)) !== undefined) return [];
   const message = `Deployment ${NAME} is missing, ${EFFECT}. If you renew it yourself, delete ServiceAccount ${NAME}`;
   return [{ ...SUBJECT, result: "warning", message, ...commands.reinstall }];
 }

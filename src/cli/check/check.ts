@@ -24,7 +24,7 @@ import { CommandsToCopy } from "./commands-to-copy.ts";
 import { type CheckFinding, findingLines, healthOfFindings, mergedFindingLines } from "./finding.ts";
 import type { DnsFix } from "./fix-dns.ts";
 import { checkFromPod } from "./in-cluster.ts";
-import { findKnownClusters, type KnownClusters } from "./known-clusters.ts";
+import { findKnownClusters } from "./known-clusters.ts";
 import { compareOutsideAnswers } from "./outside-answers.ts";
 import { readOwners } from "./owners.ts";
 import { problemFindings } from "./problem-remedies.ts";
@@ -74,11 +74,10 @@ export const command: Command = defineCommand({
     const fix = values.fix === undefined ? undefined : await openFix(session, values.fix, values);
     await fix?.run();
 
-    const known = isInPod || !groups.includes("peers") ? new Map() : await findKnownClusters(session);
     const read = async (): Promise<readonly Answer<Report>[]> =>
       isInPod
         ? [{ context: "this cluster", ...reportOf(await checkFromPod(session.options, groups, httpPort)) }]
-        : checkAll(session, groups, known);
+        : checkAll(session, groups);
     const passes = (reports: readonly Answer<Report>[]) =>
       reports.every(({ health }) => health === "ok" || (health === "warning" && failOn === "critical"));
     const missingOf = (reports: readonly Answer<Report>[]) =>
@@ -118,12 +117,14 @@ function allLines(answers: readonly Answer<Report>[], health: Health, isWide: bo
 }
 
 /** Checks each cluster, and then compares the clusters with each other. */
-async function checkAll(
-  session: Session,
-  groups: readonly Group[],
-  known: KnownClusters,
-): Promise<readonly Answer<Report>[]> {
+async function checkAll(session: Session, groups: readonly Group[]): Promise<readonly Answer<Report>[]> {
+  const { known, unanswered } = groups.includes("peers")
+    ? await findKnownClusters(session)
+    : { known: new Map(), unanswered: [] };
   const answers = await session.queryAll(async (daemon) => {
+    // The repairs for the other clusters were made without this one, so its failure must show.
+    const failed = unanswered.find(({ context }) => context === daemon.context);
+    if (failed !== undefined) throw new Error(failed.error);
     const [verifyFlags, owners] = await Promise.all([findVerifyFlags([daemon]), readOwners(daemon)]);
     const commands = new CommandsToCopy(session, daemon, known, verifyFlags, owners);
     const answer = daemon.status().then((status) => withReplicaPaths(daemon, status));

@@ -9,14 +9,16 @@ export async function checkDisruptionBudget(
   { kubectl, namespace }: DaemonClient,
   commands: CommandsToCopy,
 ): Promise<readonly CheckFinding[]> {
-  const reading = kubectl.get("deployment", "causeway", namespace);
+  const reading = kubectl.api.get("Deployment", "causeway", namespace);
   // This check is only advice, so it does not fail for a user without these permissions.
-  const [budget, deployment, hasOneNode] = await Promise.all([
-    kubectl.get("poddisruptionbudget", "causeway", namespace),
+  const all = Promise.all([
+    kubectl.api.get("PodDisruptionBudget", "causeway", namespace),
     reading,
     reading.then((found) => hasOneWorkerNode(kubectl, found)),
-  ]).catch(() => []);
-  const isAlone = hasOneNode || fields(deployment?.spec).replicas === 1;
+  ]);
+  const [budget, deployment, hasOneNode] =
+    (await kubectl.api.unlessForbidden(all, "the daemon's budget is not checked")) ?? [];
+  const isAlone = hasOneNode || deployment?.spec.replicas === 1;
   if (fields(budget?.spec).minAvailable !== (isAlone ? 1 : 0)) return [];
   const message = isAlone
     ? `with one ${hasOneNode ? "worker node" : "replica"}, the daemon's budget blocks the drain of its node`

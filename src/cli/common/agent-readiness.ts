@@ -1,8 +1,5 @@
-import { NODE_AGENT_NAME } from "../../model/node-agent.ts";
 import type { DaemonSet } from "../../setup/object-types.ts";
 import { countText } from "./text.ts";
-
-export const AGENT_PATH = `/apis/apps/v1/namespaces/${NODE_AGENT_NAME}/daemonsets/${NODE_AGENT_NAME}`;
 
 interface Readiness {
   /** Whether the agent is ready on all of its nodes, and has at least one. */

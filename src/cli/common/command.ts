@@ -1,3 +1,4 @@
+import { ApiError } from "../../setup/api-error.ts";
 import { CommandError, usageError } from "../../setup/usage-error.ts";
 import { fields, textOrNone } from "../../text/json.ts";
 import { type Options, parseArguments, type Values } from "../arguments.ts";
@@ -93,10 +94,12 @@ export function defineCommand<const Declared extends Options>(spec: CommandSpec<
   const run = async (args: readonly string[]): Promise<number> => {
     using interruption = watchInterruptions(kind);
     const { signal } = interruption;
+    let hasManyContexts = false;
     try {
       const { values, operands, common, output, given } = parse(args);
       using _ = setKubeconfigVariable(given.kubeconfig);
       const contexts = await selectContexts(given, common["all-contexts"]);
+      hasManyContexts = contexts.length > 1;
       if (given.patterns && (spec.isChanging?.(values) ?? "dry-run" in options))
         output.error(
           `Contexts that match ${given.patterns.join(",")}:`,
@@ -113,7 +116,7 @@ export function defineCommand<const Declared extends Options>(spec: CommandSpec<
       return EXIT_STATUS[kind][await spec.run(session, values, operands[0] ?? "", ...operands.slice(1))];
     } catch (error) {
       new Printer("table").error(
-        ...(signal.aborted ? [spec.interrupted ?? "Interrupted"] : errorLines(error)),
+        ...(signal.aborted ? [spec.interrupted ?? "Interrupted"] : errorLines(error, hasManyContexts)),
       );
       return signal.aborted
         ? exitStatusOfSignal(kind, interruption.signalName)
@@ -220,8 +223,10 @@ function setKubeconfigVariable(kubeconfig: string | undefined): Disposable | und
 }
 
 /** An error of the language, such as a TypeError, is a bug: its stack belongs in the bug report. */
-function errorLines(error: unknown): readonly string[] {
+function errorLines(error: unknown, namesContext: boolean): readonly string[] {
   if (error instanceof TypeError || error instanceof ReferenceError) return String(error.stack).split("\n");
+  if (namesContext && error instanceof ApiError && error.context)
+    return [`${error.context}: ${oneLine(error)}`];
   return [oneLine(error), ...(error instanceof CommandError ? error.details : [])];
 }
 

@@ -1,8 +1,8 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { type HttpResponse, httpGet } from "../../runtime/http-get.ts";
-import { fields } from "../../text/json.ts";
-import { isForbidden, type Kubectl, type KubectlServer } from "../kubectl.ts";
+import { isForbidden } from "../../setup/api-error.ts";
+import type { Kubectl, KubectlServer } from "../kubectl.ts";
 import { findDaemonNamespace } from "./daemon-namespace.ts";
 import { withProblemFields } from "./released-daemons.ts";
 import { findReplicas, podStateText, type Replica } from "./replicas.ts";
@@ -105,7 +105,7 @@ export class DaemonClient implements AsyncDisposable {
    * @throws DaemonError if no replica answers
    */
   async get(path: string, options: RequestOptions = {}): Promise<HttpResponse> {
-    const failures = new Map<string, string>();
+    const failures = new Map<string, unknown>();
     let mayBeAlive = false;
     for await (const replica of this.#candidates()) {
       mayBeAlive ||=
@@ -118,17 +118,18 @@ export class DaemonClient implements AsyncDisposable {
       } catch (error) {
         this.#options.signal.throwIfAborted();
         this.#lastAnswering = undefined;
-        failures.set(replica.name, messageOf(error));
+        failures.set(replica.name, error);
       }
     }
     if (failures.size === 0) throw await this.#explainAbsence();
-    const causes = [...failures.values()].join("; ");
+    const causes = Array.from(failures.values(), messageOf).join("; ");
+    const cause = failures.values().find(isForbidden);
     throw mayBeAlive
-      ? new DaemonError("API_UNAVAILABLE", `The daemon does not answer (${causes})`)
+      ? new DaemonError("API_UNAVAILABLE", `The daemon does not answer (${causes})`, { cause })
       : new DaemonDownError(`No pod of the daemon can start (${causes})`);
   }
 
-  /** Lists the replicas. If the last call of `get` has listed them, that list is reused, which saves two runs of kubectl. */
+  /** Lists the replicas. If the last call of `get` has listed them, that list is reused, which saves two requests. */
   async replicas(): Promise<readonly Replica[]> {
     return this.#justListed ?? findReplicas(this.kubectl, this.namespace);
   }
@@ -140,17 +141,21 @@ export class DaemonClient implements AsyncDisposable {
 
   /** Finds the daemon after a user has named another namespace, such as that of a service. */
   async findOtherNamespace(): Promise<string | undefined> {
-    const other = await findDaemonNamespace(this.kubectl).catch(() => this.namespace);
+    const other = await findDaemonNamespace(this.kubectl);
     if (other === this.namespace) return undefined;
-    return (await findReplicas(this.kubectl, other).catch(() => [])).length > 0 ? other : undefined;
+    const replicas = await this.kubectl.api.unlessForbidden(
+      findReplicas(this.kubectl, other),
+      "a daemon may be overlooked there",
+    );
+    return replicas?.length ? other : undefined;
   }
 
   async #explainAbsence(): Promise<DaemonError> {
     const { kubectl, namespace } = this;
-    const deployment = await kubectl.get("deployment", "causeway", namespace).catch((error: unknown) => {
-      if (isForbidden(error)) return undefined;
-      throw error;
-    });
+    const deployment = await kubectl.api.unlessForbidden(
+      kubectl.api.get("Deployment", "causeway", namespace),
+      "an installation without pods may be overlooked",
+    );
     const subject = `No daemon in namespace ${namespace}`;
     if (deployment === undefined) {
       const other = await this.findOtherNamespace();
@@ -160,7 +165,7 @@ export class DaemonClient implements AsyncDisposable {
           : `it runs in ${other}, so repeat the command without this namespace`;
       return new DaemonError("API_UNAVAILABLE", `${subject}: ${advice}`);
     }
-    return fields(deployment.spec).replicas === 0
+    return deployment.spec.replicas === 0
       ? new DaemonDownError(`${subject}: Deployment causeway is scaled to 0`)
       : new DaemonError("API_UNAVAILABLE", `${subject}: Deployment causeway has no pods yet`);
   }
@@ -205,7 +210,7 @@ export class DaemonClient implements AsyncDisposable {
       `:${port}`,
     ];
     const start = () =>
-      this.kubectl.serve(args, /^Forwarding from (127\.0\.0\.1:\d+) /m, this.#options.signal);
+      this.kubectl.serve(args, /^Forwarding from (127\.0\.0\.1:\d+) /m, { signal: this.#options.signal });
     const tunnel =
       this.#tunnels.get(key)?.then((last) => (last.process.isRunning ? last : start())) ?? start();
     this.#tunnels.set(key, tunnel);

@@ -97,9 +97,10 @@ export class Session implements AsyncDisposable {
   }
 
   kubectl(context: string): Kubectl {
-    const { kubeconfig, requestTimeoutMs: timeoutMs } = this.options;
+    const { kubeconfig, requestTimeoutMs: timeoutMs, signal } = this.options;
+    const onSkipped = (notice: string) => this.output.error(oneLine(notice));
     return this.#kubectls.getOrInsertComputed(context, () =>
-      this.#parts.use(new Kubectl(context, { kubeconfig, timeoutMs })),
+      this.#parts.use(new Kubectl(context, { kubeconfig, timeoutMs, signal, onSkipped })),
     );
   }
 

@@ -1,4 +1,4 @@
-import { MEMBERS } from "../../setup/members.ts";
+import { keyOf } from "../../kubernetes/objects/resources.ts";
 import { findOption, type Option, type Options } from "../arguments.ts";
 import { loadCommand, SUMMARIES, splitCommand } from "../commands.ts";
 import { COMMON_OPTIONS, type Operand } from "../common/command.ts";
@@ -11,12 +11,10 @@ type Source = Option["completion"] | Operand["completion"];
 const COMPLETE_FILES = ":0";
 const NO_FILES = ":4";
 const TIMEOUT_MS = 5_000;
-const NAMES = "--output=jsonpath={range .items[*]}{.metadata.name}{'\\n'}{end}";
-const QUERIES = {
-  contexts: ["config", "get-contexts", "--output=name"],
-  namespaces: ["get", "namespaces", NAMES],
-  clusters: ["get", MEMBERS, NAMES],
-  services: ["get", "serviceimports.multicluster.x-k8s.io"],
+const KIND_OF_SOURCE = {
+  namespaces: "Namespace",
+  clusters: "ClusterSetMember",
+  services: "ServiceImport",
 } as const;
 
 /**
@@ -92,18 +90,16 @@ async function lookUp(
 ): Promise<readonly string[]> {
   if (typeof source !== "string") return source ?? [];
   const options = { kubeconfig: values.get("kubeconfig"), timeoutMs: TIMEOUT_MS };
-  const context = source === "contexts" ? "" : await findContext(values, options).catch(() => undefined);
-  if (context === undefined) return [];
-  const kubectl = new Kubectl(context, options);
-  const namespace = values.get("namespace");
-  const scope =
-    namespace === undefined
-      ? ["--all-namespaces", NAMES.replace("{.metadata.name}", "{.metadata.namespace}/{.metadata.name}")]
-      : [`--namespace=${namespace}`, NAMES];
-  const names = await kubectl
-    .run([...QUERIES[source], ...(source === "services" ? scope : [])])
-    .catch(() => "");
-  return names.split("\n").filter((each) => each !== "");
+  try {
+    if (source === "contexts") return await new Kubectl("", options).listContexts();
+    await using kubectl = new Kubectl(await findContext(values, options), options);
+    const namespace = values.get("namespace");
+    return await kubectl.api.list(KIND_OF_SOURCE[source], { namespace }, ({ metadata }) =>
+      namespace === undefined ? keyOf(metadata) : metadata.name,
+    );
+  } catch {
+    return [];
+  }
 }
 
 /** @returns the first context that the line names, or an empty text for the current one */

@@ -139,7 +139,7 @@ function chooseClusters(
 
 async function findZone({ self, daemon }: Cluster): Promise<string | undefined> {
   if (self.zone !== "") return self.zone;
-  const nodes = await daemon.kubectl.list("nodes");
+  const nodes = await daemon.kubectl.api.list("Node");
   return nodes
     .flatMap(({ metadata }) => metadata.labels?.["topology.kubernetes.io/zone"] ?? [])
     .sort(byText)[0];

@@ -38,7 +38,7 @@ export function demoInjector(
 ): Injector {
   const request = async (value: string): Promise<void> => {
     const metadata = { annotations: { [FAULT_ANNOTATION]: value, [FAULT_STATE_ANNOTATION]: "" } };
-    await kubectl.merge("namespace", namespace, { metadata });
+    await kubectl.api.patch("Namespace", { name: namespace }, { metadata });
     const state = await poll(
       () => readNamespaceAnnotation(kubectl, namespace, FAULT_STATE_ANNOTATION),
       Boolean,

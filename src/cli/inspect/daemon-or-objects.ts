@@ -1,6 +1,7 @@
+import { isForbidden } from "../../setup/api-error.ts";
 import { type DaemonClient, DaemonDownError } from "../common/daemon-client.ts";
 import type { Answer, Session } from "../common/session.ts";
-import { isForbidden, type Kubectl } from "../kubectl.ts";
+import type { Kubectl } from "../kubectl.ts";
 import type { NamespaceReport } from "./namespace-report.ts";
 
 /**

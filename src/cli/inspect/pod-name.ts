@@ -1,14 +1,15 @@
 /** What `explain` says about the name of a pod below a Service with the mode `all-pods`. */
+
 import { byText, nameOf, namespaceOf } from "../../model/names.ts";
 import { addressLabel } from "../../model/network/address.ts";
 import { ATTACHED_CLUSTER_LABEL, SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
+import { isForbidden } from "../../setup/api-error.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { fields, items, text } from "../../text/json.ts";
 import { listText } from "../../text/printable.ts";
 import { CLUSTER_ZONE, type ClientName, formatName } from "../common/client-name.ts";
-import { isForbidden, type Kubectl } from "../kubectl.ts";
+import type { Kubectl } from "../kubectl.ts";
 import type { NameProblem } from "./explained-name.ts";
-import { SLICES } from "./namespace-objects.ts";
 
 const MAX_LISTED_NAMES = 10;
 
@@ -23,7 +24,10 @@ export async function checkPodName(kubectl: Kubectl, { service, prefix }: Client
   const host = formatName(service, CLUSTER_ZONE, prefix);
   let slices: readonly KubeObject[];
   try {
-    slices = await kubectl.list(SLICES, namespaceOf(service), `${SERVICE_NAME_LABEL}=${nameOf(service)}`);
+    slices = await kubectl.api.list("EndpointSlice", {
+      namespace: namespaceOf(service),
+      labelSelector: `${SERVICE_NAME_LABEL}=${nameOf(service)}`,
+    });
   } catch (error) {
     if (!isForbidden(error)) throw error;
     return {

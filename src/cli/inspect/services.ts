@@ -1,4 +1,5 @@
 import { byText } from "../../model/names.ts";
+import { isForbidden } from "../../setup/api-error.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
 import { DaemonDownError } from "../common/daemon-client.ts";
@@ -9,7 +10,6 @@ import { whyNoNamespace } from "../common/names.ts";
 import { withReplicaPaths } from "../common/replica-paths.ts";
 import { type Answer, noAnswerLines, type Session } from "../common/session.ts";
 import { countText, MARKS } from "../common/text.ts";
-import { isForbidden } from "../kubectl.ts";
 import { screen } from "../output.ts";
 import {
   type ClusterServices,

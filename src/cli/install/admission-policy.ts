@@ -1,12 +1,12 @@
 import { messageOf } from "../../model/errors.ts";
+import { isForbidden } from "../../setup/api-error.ts";
 import type { ObjectApi } from "../../setup/object-api.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import type { Printer } from "../common/printer.ts";
-import { isForbidden, isUnknownKind, type Kubectl, mayCreate } from "../kubectl.ts";
+import type { Kubectl } from "../kubectl.ts";
 
-const GROUP = "admissionregistration.k8s.io";
-const POLICIES = "validatingadmissionpolicies";
-const BINDINGS = "validatingadmissionpolicybindings";
+/** In the order of their deletion. */
+const POLICY_KINDS = ["ValidatingAdmissionPolicyBinding", "ValidatingAdmissionPolicy"] as const;
 
 /**
  * The ValidatingAdmissionPolicy that limits the daemon's token.
@@ -27,22 +27,15 @@ interface PolicyChoice {
   readonly lines: readonly string[];
 }
 
-export async function readPolicyState(kubectl: Kubectl): Promise<PolicyState> {
+export async function readPolicyState({ api }: Kubectl): Promise<PolicyState> {
   try {
-    const binding = await kubectl.run([
-      "get",
-      `${BINDINGS}.v1.${GROUP}`,
-      "causeway",
-      "--ignore-not-found",
-      "--output=name",
-    ]);
-    const rights = await Promise.all(
-      [POLICIES, BINDINGS].map((kind) => mayCreate(kubectl, `${kind}.${GROUP}`)),
-    );
+    const binding = await api.get("ValidatingAdmissionPolicyBinding", "causeway");
+    if (binding === undefined && !(await api.isServed("ValidatingAdmissionPolicyBinding")))
+      return "unsupported";
+    const rights = await Promise.all(POLICY_KINDS.map((kind) => api.mayCreate(kind)));
     if (rights.includes(false)) return "forbidden";
-    return binding === "" ? "absent" : "present";
+    return binding === undefined ? "absent" : "present";
   } catch (error) {
-    if (isUnknownKind(error)) return "unsupported";
     if (isForbidden(error)) return "forbidden";
     throw error;
   }
@@ -54,7 +47,7 @@ export function choosePolicy(state: PolicyState, { isNew, isRequested }: Situati
     return { isApplied: true, lines: [] };
   const reason = {
     unsupported: "the API server lacks its kind, which came with Kubernetes 1.30",
-    forbidden: `you may not create ${POLICIES} and their bindings`,
+    forbidden: "you may not create validatingadmissionpolicies and their bindings",
     absent: "to add it, read `causeway docs security`, and repeat the command with --admission-policy",
   }[state];
   if (isRequested) throw usageError(`Cannot apply the admission policy: ${reason}`);
@@ -67,12 +60,8 @@ export function choosePolicy(state: PolicyState, { isNew, isRequested }: Situati
 /** A policy that stays has no effect without the daemon's account, so a failure is only reported. */
 export async function removePolicy(api: ObjectApi, output: Printer): Promise<void> {
   try {
-    for (const resource of [BINDINGS, POLICIES]) await api.delete(pathOf(resource));
+    for (const kind of POLICY_KINDS) await api.delete(kind, { name: "causeway" });
   } catch (error) {
     output.progress(`! The admission policy stays, if there is one: ${messageOf(error)}`);
   }
-}
-
-function pathOf(resource: string): string {
-  return `/apis/${GROUP}/v1/${resource}/causeway`;
 }

@@ -4,11 +4,9 @@ import {
   CA_SECRET,
   hasOtherIssuer,
   type SecretRequest,
-  secretPath,
   TLS_SECRET,
 } from "../../controllers/certificate/secrets.ts";
 import { DaemonError } from "../../model/errors.ts";
-import { METADATA_ONLY } from "../../setup/object-api.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
 import type { Session } from "../common/session.ts";
@@ -18,7 +16,7 @@ export async function readAnnotations(
   { kubectl, namespace }: DaemonClient,
   name: string,
 ): Promise<Annotations> {
-  const read = (secret: string) => kubectl.api.get(secretPath(secret, namespace), METADATA_ONLY);
+  const read = (secret: string) => kubectl.api.getSecretMetadata(secret, namespace);
   const tls = await read(TLS_SECRET);
   const annotations = (name === TLS_SECRET ? tls : await read(name))?.metadata.annotations;
   if (!hasOtherIssuer(tls) && annotations?.[ANNOTATIONS.cluster] !== undefined) return annotations;
@@ -39,9 +37,9 @@ export async function sendRequest(
   const name = secretOf(request);
   const { kubectl, namespace, context } = daemon;
   await kubectl.api.patch(
-    secretPath(name, namespace),
+    "Secret",
+    { name, namespace },
     { metadata: { annotations: { [ANNOTATIONS.request]: request } } },
-    METADATA_ONLY,
   );
   const isDone = (annotations: Annotations) => annotations[ANNOTATIONS.request] === undefined;
   const annotations = await session.waitFor(

@@ -14,6 +14,7 @@ import type { Session } from "../common/session.ts";
 import { shellCommand } from "../common/text.ts";
 
 export const API_SUSPICION = "A NetworkPolicy may block connections to the API server";
+export const API_NOT_CHECKED = "a pod that cannot reach the API server may be overlooked";
 export const DNS_SUSPICION = "A NetworkPolicy may block the queries between the cluster's DNS and the daemon";
 
 export interface PolicyHint {
@@ -21,8 +22,8 @@ export interface PolicyHint {
   readonly advice: string;
   /** Whether Causeway's own policies would change anything. */
   readonly areOursMissing: boolean;
-  /** Whether a policy with one of their names exists. It may limit the sources, and `kubectl apply` would replace it. */
-  readonly isNameTaken: boolean;
+  /** Whether a policy with one of their names may exist. It can limit the sources, and `kubectl apply` would replace it. */
+  readonly mayNameBeTaken: boolean;
 }
 
 /** During an outage, the controller logs a line only when its error changes. */
@@ -39,10 +40,12 @@ export async function findPodsWithoutApi(
   daemon: DaemonClient,
   replicas: readonly Replica[],
 ): Promise<readonly string[]> {
-  const controllers = await findCertificatePods(daemon.kubectl, daemon.namespace).catch(() => []);
+  const { api } = daemon.kubectl;
+  const controllers =
+    (await api.unlessFailed(findCertificatePods(daemon.kubectl, daemon.namespace), API_NOT_CHECKED)) ?? [];
   const describe = async (pod: Replica, readError: typeof readDaemonError): Promise<readonly string[]> => {
     if (!pod.isRunning || pod.isTerminating) return [];
-    const error = await readError(daemon, pod).catch(() => undefined);
+    const error = await readError(daemon, pod);
     return error === undefined || error.startsWith(SERVER_ERROR) ? [] : [`${pod.name}: ${error}`];
   };
   const lines = await Promise.all([
@@ -52,9 +55,10 @@ export async function findPodsWithoutApi(
   return lines.flat();
 }
 
+/** A replica that is starting does not answer yet. The callers report it as not ready. */
 async function readDaemonError(daemon: DaemonClient, replica: Replica): Promise<string | undefined> {
-  const { problems, api } = await daemon.status(replica);
-  return problems.some(({ code }) => code === "ApiUnavailable") ? api.lastError : undefined;
+  const status = await daemon.status(replica).catch(() => undefined);
+  return status?.problems.some(({ code }) => code === "ApiUnavailable") ? status.api.lastError : undefined;
 }
 
 /** The controller has no port, so only its log shows an outage. */
@@ -63,8 +67,8 @@ async function readControllerError(
   { name }: Replica,
 ): Promise<string | undefined> {
   const flags = [`--namespace=${namespace}`, "--container=certificate", `--tail=${LOG_LINES}`];
-  const lines = (await kubectl.run(["logs", `pod/${name}`, ...flags])).split("\n");
-  const last = lines.findLast((line) => line.includes(API_DOWN_LOG) || line.includes(API_UP_LOG));
+  const log = await kubectl.api.unlessFailed(kubectl.run(["logs", `pod/${name}`, ...flags]), API_NOT_CHECKED);
+  const last = log?.split("\n").findLast((line) => line.includes(API_DOWN_LOG) || line.includes(API_UP_LOG));
   if (!last?.includes(API_DOWN_LOG)) return undefined;
   return text(fields(parseJson(last)).error) || last;
 }
@@ -75,15 +79,18 @@ export function mayPolicyBlockDns(forwarding: readonly ZoneForwarding[]): boolea
 }
 
 export async function readPolicyHint({ kubectl, namespace }: DaemonClient): Promise<PolicyHint> {
-  const policies = await kubectl.list("networkpolicies.networking.k8s.io", namespace).catch(() => []);
-  const existing = new Set(policies.map(({ metadata }) => metadata.name));
+  const policies = await kubectl.api.unlessFailed(
+    kubectl.api.list("NetworkPolicy", { namespace }),
+    "Causeway's own policies may exist already",
+  );
+  const existing = new Set(policies?.map(({ metadata }) => metadata.name));
   const ours = new Set(readManifests(NETWORK_POLICIES_FILE).map(({ metadata }) => metadata.name));
   if (ours.isSubsetOf(existing))
     return {
       advice:
         "Causeway's own policies exist. Check their rules, the policies of other namespaces and of the CNI, and firewalls",
       areOursMissing: false,
-      isNameTaken: true,
+      mayNameBeTaken: true,
     };
   const yours = existing.size === 0 ? "" : ` (${listText([...existing])})`;
   const [taken] = ours.intersection(existing);
@@ -91,17 +98,17 @@ export async function readPolicyHint({ kubectl, namespace }: DaemonClient): Prom
   return {
     advice: `Under a default deny, Causeway's pods need their own policies, which add to yours${yours}${kept}`,
     areOursMissing: true,
-    isNameTaken: taken !== undefined,
+    mayNameBeTaken: policies === undefined || taken !== undefined,
   };
 }
 
 export function addPoliciesCommand(
   session: Session,
   { context, namespace }: Pick<DaemonClient, "context" | "namespace">,
-  { isNameTaken }: PolicyHint,
+  { mayNameBeTaken }: PolicyHint,
 ): string {
   const flags = ["--only", "network-policies", ...(namespace === NAMESPACE ? [] : ["-n", namespace])];
-  const write = session.suggestKubectl(context, isNameTaken ? "create" : "apply", "-f", "-");
+  const write = session.suggestKubectl(context, mayNameBeTaken ? "create" : "apply", "-f", "-");
   return `${CLI_COMMAND} manifests ${shellCommand(...flags)} | ${write}`;
 }
 

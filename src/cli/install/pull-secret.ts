@@ -1,5 +1,6 @@
 import type { Document } from "yaml";
 import { isDomain } from "../../config/setting-types.ts";
+import { ignoreNotFound } from "../../setup/api-error.ts";
 import type { ObjectApi } from "../../setup/object-api.ts";
 import type { Deployment } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
@@ -22,22 +23,16 @@ export function parsePullSecret(name: string | undefined): readonly string[] | u
   throw usageError(`--pull-secret must be the name of a Secret, or ${NONE}: got ${JSON.stringify(name)}`);
 }
 
-/**
- * Requests only a table, so that the server does not send the credentials.
- * @returns lines that say why the kubelet could not use the Secret, and what to do; none if it can
- */
+/** @returns lines that say why the kubelet could not use the Secret, and what to do; none if it can */
 export async function findPullSecretFault(
   session: Session,
   { kubectl, context, namespace }: Pick<DaemonClient, "kubectl" | "context" | "namespace">,
   name: string,
 ): Promise<readonly string[]> {
-  const flags = ["--ignore-not-found", "--no-headers"];
-  const [, type] = (await kubectl.run(["get", "secret", name, `--namespace=${namespace}`, ...flags])).split(
-    /\s+/,
-  );
+  const type = await kubectl.api.getSecretType(name, namespace);
   if (type !== undefined)
     return TYPES.includes(type) ? [] : [`Secret ${name} must have the type ${TYPES[0]}: got ${type}`];
-  const hasNamespace = (await kubectl.run(["get", "namespace", namespace, ...flags])) !== "";
+  const hasNamespace = (await kubectl.api.get("Namespace", namespace)) !== undefined;
   const commands = [
     ...(hasNamespace ? [] : [["create", "namespace", namespace]]),
     createSecretWords(namespace, name),
@@ -67,9 +62,13 @@ export async function removePullSecrets(
 ): Promise<void> {
   for (const name of ["causeway", "causeway-certificate"])
     if (pullSecretsOf(findObject(found, "Deployment", name)?.spec.template.spec).length > 0)
-      await kubectl.api.patch(`/apis/apps/v1/namespaces/${namespace}/deployments/${name}`, {
-        spec: { template: { spec: { imagePullSecrets: null } } },
-      });
+      await kubectl.api.patch(
+        "Deployment",
+        { name, namespace },
+        {
+          spec: { template: { spec: { imagePullSecrets: null } } },
+        },
+      );
 }
 
 export async function savePullSecrets(
@@ -77,9 +76,17 @@ export async function savePullSecrets(
   namespace: string,
   { spec }: Deployment,
 ): Promise<void> {
-  await api.patch(`/api/v1/namespaces/${namespace}/configmaps/causeway`, {
-    metadata: { annotations: { [SAVED_ANNOTATION]: pullSecretsOf(spec.template.spec).join(",") || null } },
-  });
+  await api
+    .patch(
+      "ConfigMap",
+      { name: "causeway", namespace },
+      {
+        metadata: {
+          annotations: { [SAVED_ANNOTATION]: pullSecretsOf(spec.template.spec).join(",") || null },
+        },
+      },
+    )
+    .catch(ignoreNotFound);
 }
 
 /** @param holder the spec of a pod, or a ServiceAccount */

@@ -1,7 +1,6 @@
 import { FIELD_MANAGER } from "../../setup/object-api.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
-import { fields, items } from "../../text/json.ts";
-import { type Kubectl, readApi } from "../kubectl.ts";
+import type { Kubectl } from "../kubectl.ts";
 
 /**
  * Finds the CRDs of other projects that `install` must keep: those that the cluster has, and that another tool has written. They
@@ -22,12 +21,7 @@ export async function findSharedCrds(
 }
 
 async function isOwnCrd(kubectl: Kubectl, name: string): Promise<boolean> {
-  const crd = await readApi<KubeObject>(
-    kubectl,
-    `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`,
-  );
-  const writers = items(fields(crd.metadata).managedFields)
-    .map(fields)
-    .filter(({ subresource }) => subresource !== "status");
+  const crd = await kubectl.api.getExisting("CustomResourceDefinition", name);
+  const writers = (crd.metadata.managedFields ?? []).filter(({ subresource }) => subresource !== "status");
   return writers.length > 0 && writers.every(({ manager }) => manager === FIELD_MANAGER);
 }

@@ -1,16 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { findNamespace } from "../../kubernetes/client/kubeconfig.ts";
-import {
-  CLUSTERSET_MEMBERS,
-  CRDS,
-  ENDPOINT_SLICES,
-  FAILOVER_POLICIES,
-  objectKey,
-  objectPath,
-  resourceName,
-  SERVICE_IMPORTS,
-  SERVICES,
-} from "../../kubernetes/objects/resources.ts";
+import { CLUSTERSET_MEMBERS, FAILOVER_POLICIES, resourceName } from "../../kubernetes/objects/resources.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import {
   MANAGED_BY,
@@ -18,16 +8,19 @@ import {
   SLICE_MANAGED_BY,
   SLICE_MANAGED_BY_LABEL,
 } from "../../model/well-known-labels.ts";
+import { ignoreNotFound, isForbidden } from "../../setup/api-error.ts";
 import { removeForwarding } from "../../setup/cluster-dns/remove-forwarding.ts";
 import { NAMESPACE } from "../../setup/deploy-files.ts";
+import type { Kind } from "../../setup/kinds.ts";
 import { findOwnMember, type Member } from "../../setup/members.ts";
+import type { ObjectRef } from "../../setup/object-api.ts";
 import { ObjectApi } from "../../setup/object-api.ts";
 import type { Deployment } from "../../setup/object-types.ts";
 import { connectInPod } from "../../setup/pod-client.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
 import { type Command, defineCommand } from "../common/command.ts";
-import { BINDING_PATH } from "../common/daemon-namespace.ts";
+import { readBinding } from "../common/daemon-namespace.ts";
 import type { Health } from "../common/health.ts";
 import type { Printer } from "../common/printer.ts";
 import type { Session } from "../common/session.ts";
@@ -68,15 +61,24 @@ const PARALLEL_DELETES = 8;
 const DELETES_PER_NOTICE = 125 * PARALLEL_DELETES;
 /** Kinds and selectors of the objects that the daemon creates. If they stayed, traffic would still go to other clusters. */
 const IMPORTED = [
-  [SERVICES, `${MANAGED_BY_LABEL}=${MANAGED_BY}`],
-  [ENDPOINT_SLICES, `${SLICE_MANAGED_BY_LABEL}=${SLICE_MANAGED_BY}`],
-  [SERVICE_IMPORTS, `${MANAGED_BY_LABEL}=${MANAGED_BY}`],
+  ["Service", `${MANAGED_BY_LABEL}=${MANAGED_BY}`],
+  ["EndpointSlice", `${SLICE_MANAGED_BY_LABEL}=${SLICE_MANAGED_BY}`],
+  ["ServiceImport", `${MANAGED_BY_LABEL}=${MANAGED_BY}`],
 ] as const;
-const RBAC = "/apis/rbac.authorization.k8s.io/v1";
 const ACCOUNTS = ["causeway", "causeway-certificate"];
 const CLUSTER_ROLES = [...ACCOUNTS, "causeway-properties", "causeway-istio"];
-const CRD_PATHS = [CLUSTERSET_MEMBERS, FAILOVER_POLICIES].map((kind) =>
-  objectPath(CRDS, "v1", resourceName(kind)),
+const INSTALLED: readonly (readonly [Kind, readonly string[]])[] = [
+  ["Deployment", ["causeway-certificate"]],
+  ["PodDisruptionBudget", ["causeway"]],
+  ["Service", ["causeway-gossip", "causeway-dns", "causeway-replicas"]],
+  ["ServiceAccount", ACCOUNTS],
+  ["RoleBinding", [...ACCOUNTS, "causeway-nonroot-v2"]],
+  ["Role", ACCOUNTS],
+  ["ClusterRoleBinding", CLUSTER_ROLES],
+  ["ClusterRole", [...CLUSTER_ROLES, "causeway-view"]],
+];
+const OWN_CRDS = [CLUSTERSET_MEMBERS, FAILOVER_POLICIES].map(
+  (kind): ObjectRef => ({ kind: "CustomResourceDefinition", name: resourceName(kind) }),
 );
 
 interface UninstallOptions {
@@ -84,7 +86,7 @@ interface UninstallOptions {
   readonly namespace: string;
   readonly isHook: boolean;
   readonly withCrds: boolean;
-  readonly agentPath: string | undefined;
+  readonly agent: ObjectRef | undefined;
 }
 
 type Step = readonly [description: string, perform: () => Promise<unknown>];
@@ -111,9 +113,9 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
     daemon?.kubectl.api ?? new ObjectApi(await connectInPod(options.contexts[0], options.kubeconfig));
   const namespace = daemon?.namespace ?? options.namespace ?? findNamespace() ?? NAMESPACE;
   const own = await readOwnMember(api);
-  const deployment = await api.get<Deployment>(deploymentPath(namespace));
+  const deployment = await api.get("Deployment", "causeway", namespace);
   if (!isHook) {
-    const binding = await api.get(BINDING_PATH);
+    const binding = await readBinding(api);
     refuseOwned(output, deployment ?? binding, "removalStep", values);
     refuseOtherNamespace(binding, namespace);
   }
@@ -127,7 +129,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
       namespace,
       isHook,
       withCrds: values.crds,
-      agentPath: isHook ? undefined : await findAgent(output, api),
+      agent: isHook ? undefined : await findAgent(output, api),
     },
   );
   const imports = await listImports(api);
@@ -147,7 +149,10 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
         at === 0 &&
         own !== undefined &&
         deployment !== undefined &&
-        (await setLeave(api, own, own.spec?.leave ?? null).then(Boolean, () => false));
+        (await setLeave(api, own, own.spec?.leave ?? null).then(
+          () => true,
+          () => false,
+        ));
       if (isUndone)
         output.error("The step was undone: the cluster's membership is as it was before this command.");
       else if (context !== undefined) output.error(...unfinishedLines(session, context, cluster, deployment));
@@ -184,20 +189,21 @@ function unfinishedLines(
   ];
 }
 
-/** An installation without the agent needs no right to its namespace, so a failure is only reported. */
-function findAgent(output: Printer, api: ObjectApi): Promise<string | undefined> {
+/** An installation without the agent needs no right to its namespace, so a refusal is only reported. */
+function findAgent(output: Printer, api: ObjectApi): Promise<ObjectRef | undefined> {
   return findAgentToDelete(api).catch((error: unknown) => {
+    if (!isForbidden(error)) throw error;
     output.progress(`! The node agent stays, if there is one: ${messageOf(error)}`);
     return undefined;
   });
 }
 
 async function readOwnMember(api: ObjectApi): Promise<Member | undefined> {
-  return findOwnMember(await api.list<Member>(CLUSTERSET_MEMBERS));
+  return findOwnMember(await api.listIfServed("ClusterSetMember"));
 }
 
-function setLeave(api: ObjectApi, { metadata }: Member, leave: object | null): Promise<unknown> {
-  return api.patch(objectPath(CLUSTERSET_MEMBERS, "v1alpha1", metadata.name), { spec: { leave } });
+function setLeave(api: ObjectApi, { metadata }: Member, leave: object | null): Promise<void> {
+  return api.patch("ClusterSetMember", metadata, { spec: { leave } }).catch(ignoreNotFound);
 }
 
 /**
@@ -210,7 +216,7 @@ function planSteps(
   { own, deployment }: { readonly own: Member | undefined; readonly deployment: Deployment | undefined },
   options: UninstallOptions,
 ): readonly Step[] {
-  const { isHook, drainSeconds, namespace, agentPath } = options;
+  const { isHook, drainSeconds, namespace, agent } = options;
   const steps: Step[] = [];
   if (own && deployment)
     steps.push([
@@ -226,26 +232,30 @@ function planSteps(
           await savePullSecrets(api, namespace, deployment).catch((error: unknown) =>
             session.output.progress(`! A later install will not know the pull secret: ${messageOf(error)}`),
           );
-        await stopDaemon(session, api, deploymentPath(namespace));
+        await stopDaemon(session, api, namespace);
       },
     ]);
   steps.push([
     "Delete the imported Services, EndpointSlices and ServiceImports",
     () => deleteImports(session, api),
   ]);
-  if (agentPath) steps.push(["Delete the node agent", () => api.delete(agentPath)]);
+  if (agent) steps.push(["Delete the node agent", () => api.delete(agent.kind, agent)]);
   if (own) steps.push(["Reset spec.leave for a later installation", () => setLeave(api, own, null)]);
   if (!isHook)
     steps.push([
       "Delete the certificate controller, and Causeway's Services and permissions",
       async () => {
         await saveGossipService(api, namespace);
-        await deleteAll(session, api, installedPaths(namespace));
+        await deleteAll(
+          session,
+          api,
+          INSTALLED.flatMap(([kind, names]) => names.map((name) => ({ kind, name, namespace }))),
+        );
         await removePolicy(api, session.output);
       },
     ]);
   if (options.withCrds)
-    steps.push(["Delete the CRDs of causeway.dev", () => deleteAll(session, api, CRD_PATHS)]);
+    steps.push(["Delete the CRDs of causeway.dev", () => deleteAll(session, api, OWN_CRDS)]);
   return steps;
 }
 
@@ -271,11 +281,11 @@ async function restoreDns(output: Printer, api: ObjectApi, namespace: string): P
   for (const warning of await removeForwarding(api, namespace)) output.progress(`! ${warning}`);
 }
 
-async function stopDaemon(session: Session, api: ObjectApi, path: string): Promise<void> {
-  await api.delete(path, "Foreground");
+async function stopDaemon(session: Session, api: ObjectApi, namespace: string): Promise<void> {
+  await api.delete("Deployment", { name: "causeway", namespace }, "Foreground");
   if (
     await session.waitFor(
-      () => api.get(path),
+      () => api.get("Deployment", "causeway", namespace),
       (deployment) => deployment && "the daemon's pods to end",
     )
   )
@@ -286,48 +296,39 @@ async function stopDaemon(session: Session, api: ObjectApi, path: string): Promi
 }
 
 async function deleteImports(session: Session, api: ObjectApi): Promise<void> {
-  for (const [kind, selector] of IMPORTED) {
-    const paths = await api.list(kind, selector, ({ metadata }, version) =>
-      objectPath(kind, version, objectKey(metadata.namespace, metadata.name)),
-    );
-    await deleteAll(session, api, paths);
+  for (const [kind, labelSelector] of IMPORTED) {
+    const objects = await api.listIfServed(kind, { labelSelector }, ({ metadata: { name, namespace } }) => ({
+      kind,
+      name,
+      namespace,
+    }));
+    await deleteAll(session, api, objects);
   }
 }
 
 /** Saves the Service's settings for the next `install`, which would otherwise create a public load balancer by default. */
 async function saveGossipService(api: ObjectApi, namespace: string): Promise<void> {
-  const service = await api.get(`/api/v1/namespaces/${namespace}/services/causeway-gossip`);
+  const service = await api.get("Service", "causeway-gossip", namespace);
   if (service === undefined) return;
   const saved = JSON.stringify({
     metadata: { annotations: service.metadata.annotations },
     spec: service.spec,
   });
-  await api.patch(`/api/v1/namespaces/${namespace}/configmaps/causeway`, {
-    metadata: { annotations: { [SAVED_SERVICE_ANNOTATION]: saved } },
-  });
+  await api
+    .patch(
+      "ConfigMap",
+      { name: "causeway", namespace },
+      {
+        metadata: { annotations: { [SAVED_SERVICE_ANNOTATION]: saved } },
+      },
+    )
+    .catch(ignoreNotFound);
 }
 
-function deploymentPath(namespace: string): string {
-  return `/apis/apps/v1/namespaces/${namespace}/deployments/causeway`;
-}
-
-function installedPaths(namespace: string): readonly string[] {
-  return Object.entries({
-    [`/apis/apps/v1/namespaces/${namespace}/deployments`]: ["causeway-certificate"],
-    [`/apis/policy/v1/namespaces/${namespace}/poddisruptionbudgets`]: ["causeway"],
-    [`/api/v1/namespaces/${namespace}/services`]: ["causeway-gossip", "causeway-dns", "causeway-replicas"],
-    [`/api/v1/namespaces/${namespace}/serviceaccounts`]: ACCOUNTS,
-    [`${RBAC}/namespaces/${namespace}/rolebindings`]: [...ACCOUNTS, "causeway-nonroot-v2"],
-    [`${RBAC}/namespaces/${namespace}/roles`]: ACCOUNTS,
-    [`${RBAC}/clusterrolebindings`]: CLUSTER_ROLES,
-    [`${RBAC}/clusterroles`]: [...CLUSTER_ROLES, "causeway-view"],
-  }).flatMap(([collection, names]) => names.map((name) => `${collection}/${name}`));
-}
-
-async function deleteAll(session: Session, api: ObjectApi, paths: readonly string[]): Promise<void> {
-  for (let at = 0; at < paths.length; at += PARALLEL_DELETES) {
+async function deleteAll(session: Session, api: ObjectApi, objects: readonly ObjectRef[]): Promise<void> {
+  for (let at = 0; at < objects.length; at += PARALLEL_DELETES) {
     session.signal.throwIfAborted();
-    if (at > 0 && at % DELETES_PER_NOTICE === 0) session.output.error(`Deleted ${at} of ${paths.length}`);
-    await Promise.all(paths.slice(at, at + PARALLEL_DELETES).map((path) => api.delete(path)));
+    if (at > 0 && at % DELETES_PER_NOTICE === 0) session.output.error(`Deleted ${at} of ${objects.length}`);
+    await Promise.all(objects.slice(at, at + PARALLEL_DELETES).map((each) => api.delete(each.kind, each)));
   }
 }

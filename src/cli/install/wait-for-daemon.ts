@@ -1,23 +1,25 @@
 import { TLS_SECRET } from "../../controllers/certificate/secrets.ts";
 import { messageOf } from "../../model/errors.ts";
+import type { Deployment } from "../../setup/object-types.ts";
 import { CommandError } from "../../setup/usage-error.ts";
-import { fields, items, text } from "../../text/json.ts";
+import { text } from "../../text/json.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
+import { fitTable } from "../common/layout.ts";
 import { findCertificatePods, findReplicas, podStateText } from "../common/replicas.ts";
 import type { Session } from "../common/session.ts";
-import { nextLines } from "../common/text.ts";
+import { countText, nextLines } from "../common/text.ts";
 import { warningLines } from "./configure-dns.ts";
-import { API_SUSPICION, findPodsWithoutApi, policyStep } from "./policy-hints.ts";
+import { API_NOT_CHECKED, API_SUSPICION, findPodsWithoutApi, policyStep } from "./policy-hints.ts";
 
 const FAILURES_INTERVAL_MS = 3_000;
 /** The search for pods without the API server reads logs and opens port forwardings. Most installations are ready before it. */
 const API_INTERVAL_MS = 15_000;
+const POD_COLUMNS = ["NAME", "READY", "STATUS", "RESTARTS", "AGE"];
 
 /** Waits for the rollout, and reports why pods do not start. It keeps waiting, because Kubernetes retries each of these failures. */
 export async function waitForDaemon(session: Session, daemon: DaemonClient): Promise<void> {
   const { context, kubectl, namespace } = daemon;
-  const scope = `--namespace=${namespace}`;
-  const isDone = (state: string) => state.includes("successfully rolled out");
+
   const reported = new Set<string>();
   let failures: readonly string[] = [];
   let nextReportMs = 0;
@@ -28,44 +30,70 @@ export async function waitForDaemon(session: Session, daemon: DaemonClient): Pro
     isApiReported = await reportPodsWithoutApi(session, daemon);
     nextApiCheckMs = performance.now() + API_INTERVAL_MS;
   };
-  const read = async (): Promise<string> => {
-    const state = await kubectl
-      .run(["rollout", "status", "deployment/causeway", scope, "--watch=false"])
-      .catch((error: unknown) => {
-        // A repeated command finds the rollout past its deadline. It still continues when the cause ends.
-        if (messageOf(error).includes("progress deadline")) return "the rollout, which is past its deadline";
-        throw error;
-      });
-    if (!isDone(state) && performance.now() >= nextReportMs) {
-      failures = await findFailures(daemon).catch(() => []);
+  const read = async (): Promise<string | undefined> => {
+    const missing = describeRollout(await kubectl.api.getExisting("Deployment", "causeway", namespace));
+    if (missing === undefined) return undefined;
+    if (performance.now() >= nextReportMs) {
+      failures =
+        (await kubectl.api.unlessFailed(findFailures(daemon), "the failures of pods are not shown")) ?? [];
       for (const failure of failures) {
         if (!reported.has(failure) && !lacksCertificate(failure)) session.output.progress(`! ${failure}`);
         reported.add(failure);
       }
       nextReportMs = performance.now() + FAILURES_INTERVAL_MS;
     }
-    if (!isDone(state) && performance.now() >= nextApiCheckMs) await checkApi();
-    return state.trim();
+    if (performance.now() >= nextApiCheckMs) await checkApi();
+    return missing;
   };
   const state = await session
-    .waitFor(read, (last) => (isDone(last) ? undefined : last.replace(/^Waiting for |\.+$/g, "")))
-    .catch(messageOf);
+    .waitFor(read, (missing) => missing)
+    .then((missing) => missing && `Waiting for ${missing}`, messageOf);
   session.signal.throwIfAborted();
-  if (isDone(state)) return session.output.progress("✓ the daemon is ready");
+  if (state === undefined) return session.output.progress("✓ the daemon is ready");
   await checkApi();
+  const pods = await kubectl.api.unlessFailed(
+    kubectl.api.listRows("Pod", namespace),
+    "the pods are not shown",
+  );
   throw new CommandError("API_UNAVAILABLE", `✗ The daemon is not ready. ${state}`, [
     ...failures.filter(lacksCertificate).map((failure) => `! ${failure}`),
-    ...(await kubectl.run(["get", "pods", scope])).trimEnd().split("\n"),
+    ...(pods?.length ? fitTable([POD_COLUMNS, ...pods.map((row) => row.slice(0, POD_COLUMNS.length))]) : []),
     ...nextLines(
       "find the cause, and repeat the command",
-      session.suggestKubectl(context, scope, "get", "events"),
+      session.suggestKubectl(context, `--namespace=${namespace}`, "get", "events"),
     ),
   ]);
 }
 
+/** Applies the rules of `kubectl rollout status`. @returns what is missing; undefined if the rollout is complete */
+function describeRollout({ metadata, spec, status = {} }: Deployment): string | undefined {
+  const {
+    observedGeneration = 0,
+    replicas = 0,
+    updatedReplicas = 0,
+    availableReplicas = 0,
+    conditions = [],
+  } = status;
+  const wanted = spec.replicas ?? 1;
+  if (observedGeneration < (metadata.generation ?? 0)) return "the rollout to begin";
+  // A repeated command finds the rollout past its deadline. It still continues when the cause ends.
+  if (conditions.some(({ reason }) => reason === "ProgressDeadlineExceeded"))
+    return "the rollout, which is past its deadline";
+  if (updatedReplicas < wanted) return `the rollout: ${updatedReplicas} of ${wanted} pods are updated`;
+  if (replicas > updatedReplicas)
+    return `the rollout: ${countText(replicas - updatedReplicas, "old pod")} must end`;
+  return availableReplicas < updatedReplicas
+    ? `the rollout: ${availableReplicas} of ${updatedReplicas} pods are available`
+    : undefined;
+}
+
 /** @returns whether there are any. The user can then apply the policies while the command waits. */
 async function reportPodsWithoutApi(session: Session, daemon: DaemonClient): Promise<boolean> {
-  const replicas = await findReplicas(daemon.kubectl, daemon.namespace).catch(() => []);
+  const replicas =
+    (await daemon.kubectl.api.unlessFailed(
+      findReplicas(daemon.kubectl, daemon.namespace),
+      API_NOT_CHECKED,
+    )) ?? [];
   const pods = await findPodsWithoutApi(
     daemon,
     replicas.filter(({ notReady }) => notReady),
@@ -87,12 +115,12 @@ function lacksCertificate(failure: string): boolean {
 /** Includes the certificate controller: until it has written its Secret, the daemon's pods report only `ContainerCreating`. */
 async function findFailures({ kubectl, namespace }: DaemonClient): Promise<readonly string[]> {
   const [deployments, ...pods] = await Promise.all([
-    kubectl.getAll(["deployment/causeway-certificate", "deployment/causeway"], namespace),
+    kubectl.api.getAll("Deployment", ["causeway-certificate", "causeway"], namespace),
     findCertificatePods(kubectl, namespace),
     findReplicas(kubectl, namespace),
   ]);
   const refusals = deployments
-    .flatMap(({ status }) => items(fields(status).conditions).map(fields))
+    .flatMap(({ status }) => status?.conditions ?? [])
     .filter(({ type }) => type === "ReplicaFailure");
   const failed = pods
     .flat()

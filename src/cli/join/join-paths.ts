@@ -67,7 +67,14 @@ async function awaitPaths(
 ): Promise<readonly JudgedPath[]> {
   const { id: from, daemon } = here;
   const others = all.filter((each) => each !== here).map(({ id }) => id);
-  const replicas = await findReplicas(daemon.kubectl, daemon.namespace).catch(() => []);
+  const unknownPath = (to: string, error: string | undefined): JudgedPath => ({
+    from,
+    to,
+    state: "notChecked",
+    message: `the path from pods of ${from} to pods of ${to} is unknown: ${error}`,
+  });
+  const replicas = await findReplicas(daemon.kubectl, daemon.namespace).catch(oneLine);
+  if (typeof replicas === "string") return others.map((to) => unknownPath(to, replicas));
   const running = replicas.filter(({ notReady, isTerminating }) => !notReady && !isTerminating);
   const firstMs = new Map<string | undefined, number>();
   const read = async (): Promise<readonly JudgedPath[]> => {
@@ -85,12 +92,7 @@ async function awaitPaths(
     return others.map((to) =>
       views.length > 0
         ? judgePath(from, to, views, findMember(here, to)?.spec?.translatedRanges)
-        : {
-            from,
-            to,
-            state: "notChecked",
-            message: `the path from pods of ${from} to pods of ${to} is unknown: ${error}`,
-          },
+        : unknownPath(to, error),
     );
   };
   return session.waitFor(

@@ -1,6 +1,5 @@
 import { type Document, isSeq } from "yaml";
 import { OVN_SUBNETS_ANNOTATION, readOvnSubnets } from "../../kubernetes/objects/decode-data-plane.ts";
-import { DaemonError } from "../../model/errors.ts";
 import { familyOf } from "../../model/network/address.ts";
 import {
   AddressRanges,
@@ -15,9 +14,10 @@ import { isOtherNetwork } from "../../resolve/selection/cross-network.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { findMember } from "../../setup/join-plan.ts";
 import type { Member } from "../../setup/members.ts";
+import type { ObjectApi } from "../../setup/object-api.ts";
+import type { Node, Pod } from "../../setup/object-types.ts";
 import { fields, items, text } from "../../text/json.ts";
 import type { Session } from "../common/session.ts";
-import type { Kubectl } from "../kubectl.ts";
 
 /** Where the pods of a cluster have their addresses. */
 export interface PodNetwork {
@@ -35,35 +35,37 @@ export interface PlannedCluster extends PodNetwork {
   readonly members: readonly Member[];
 }
 
-/** For each kind that can hold the pod ranges, the JSONPath of its ranges. Which kind applies depends on the CNI. */
-const RANGE_PATHS = {
-  nodes: "{.items[*].spec.podCIDRs[*]}",
-  "ciliumnodes.cilium.io": "{.items[*].spec.ipam.podCIDRs[*]}",
-};
-const CALICO_POOLS = "ippools.crd.projectcalico.org";
-const AZURE_OVERLAY_SELECTOR = "kubernetes.azure.com/podnetwork-type=overlay";
+/** The parts of a Node that concern its pods' addresses. Whole Nodes would need much more memory. */
+interface NodeNetwork {
+  readonly podCidrs: readonly string[];
+  readonly ovnSubnets: readonly string[];
+  readonly isAzureOverlay: boolean;
+  /** A copy of a host cluster's Node. Virtual clusters share their ranges, and do reach each other. */
+  readonly isCopy: boolean;
+}
+
+const AZURE_NETWORK_LABEL = "kubernetes.azure.com/podnetwork-type";
+const RANGES_UNKNOWN = "an overlap of pod ranges may be overlooked";
 export const USE_NETWORKS = `export Services of type LoadBalancer or NodePort (restrict them as in ${CLI_COMMAND} docs networks), and run in each cluster, with a different name: ${CLI_COMMAND} install --network NAME`;
 
 /** @param settings the daemon's configuration, if it is known */
 export async function readPodNetwork(
-  kubectl: Pick<Kubectl, "run">,
+  api: ObjectApi,
   namespace: string,
   settings: Document | undefined,
 ): Promise<PodNetwork> {
-  const [ranges, overlayNodes] = await Promise.all([
-    readRanges(kubectl, namespace, settings),
-    tryGet(kubectl, ["nodes", `--selector=${AZURE_OVERLAY_SELECTOR}`, "--output=name"]),
-  ]);
+  const nodes = (await api.unlessForbidden(api.list("Node", {}, networkOf), RANGES_UNKNOWN)) ?? [];
   return {
     network: text(settings?.get("network")),
-    ranges,
-    ...(overlayNodes !== "" && { isAzureOverlay: true }),
+    ranges: await readRanges(api, nodes, namespace, settings),
+    ...(nodes.some(({ isAzureOverlay }) => isAzureOverlay) && { isAzureOverlay: true }),
   };
 }
 
 /** Reads the pod ranges from the setting `podRanges`, or else finds them with the pods of the daemon and of the cluster's DNS. */
 async function readRanges(
-  kubectl: Pick<Kubectl, "run">,
+  api: ObjectApi,
+  nodes: readonly NodeNetwork[],
   namespace: string,
   settings: Document | undefined,
 ): Promise<readonly string[]> {
@@ -71,14 +73,13 @@ async function readRanges(
   const values = isSeq(setting) ? setting.toJSON().map(text) : text(setting).split(/\s*,\s*/);
   const configured = values.filter(isAddressRange);
   if (configured.length > 0 || values.includes("none")) return configured;
-  const selections = [
-    [`--namespace=${namespace}`],
-    ["--namespace=kube-system", "--selector=k8s-app=kube-dns"],
-  ];
-  const lists = await Promise.all(selections.map((each) => tryList(kubectl, ["pods", ...each])));
-  const pods = lists.flat().flatMap(addressesOf);
-  if (pods.length === 0 || (await isVirtual(kubectl))) return [];
-  const ranges = (await readCandidates(kubectl)).flatMap((candidates) => rangesInUse(candidates, pods));
+  const selections = [{ namespace }, { namespace: "kube-system", labelSelector: "k8s-app=kube-dns" }];
+  const lists = await Promise.all(
+    selections.map((each) => api.unlessForbidden(api.list("Pod", each, addressesOf), RANGES_UNKNOWN)),
+  );
+  const pods = lists.flatMap((addresses = []) => addresses.flat());
+  if (pods.length === 0 || nodes[0]?.isCopy) return [];
+  const ranges = (await readCandidates(api, nodes)).flatMap((candidates) => rangesInUse(candidates, pods));
   return [...new Set(ranges)];
 }
 
@@ -125,28 +126,33 @@ export function findCommonRange(a: readonly string[], b: readonly string[]): str
   return findWithin(a, b) ?? findWithin(b, a);
 }
 
-/** Whether the nodes are copies of those of a host cluster. Virtual clusters share their ranges, and do reach each other. */
-async function isVirtual(kubectl: Pick<Kubectl, "run">): Promise<boolean> {
-  const path = `{.items[0].metadata.annotations.${COPIED_NODE_ANNOTATION.replaceAll(".", "\\.")}}`;
-  return (await tryGet(kubectl, ["nodes", `--output=jsonpath=${path}`])) !== "";
+function networkOf({ metadata: { labels = {}, annotations = {} }, spec }: Node): NodeNetwork {
+  return {
+    podCidrs: spec?.podCIDRs ?? [],
+    ovnSubnets: readOvnSubnets(annotations[OVN_SUBNETS_ANNOTATION] ?? ""),
+    isAzureOverlay: labels[AZURE_NETWORK_LABEL] === "overlay",
+    isCopy: Boolean(annotations[COPIED_NODE_ANNOTATION]),
+  };
 }
 
-/** Returns the ranges of each kind. Of the nodes only the ranges are requested, because the whole list can be very large. */
-function readCandidates(kubectl: Pick<Kubectl, "run">): Promise<readonly (readonly string[])[]> {
-  const ofNodes = Object.entries(RANGE_PATHS).map(async ([kind, path]) =>
-    (await tryGet(kubectl, [kind, `--output=jsonpath=${path}`])).split(/\s+/),
-  );
-  // A disabled pool often stands for the pods of another cluster, so that traffic to them is not masqueraded.
-  const ofPools = tryList(kubectl, [CALICO_POOLS]).then((pools) =>
-    pools
-      .map((pool) => fields(fields(pool).spec))
-      .flatMap(({ cidr, disabled }) => (disabled === true ? [] : text(cidr))),
-  );
-  const ovnPath = `{range .items[*]}{.metadata.annotations.${OVN_SUBNETS_ANNOTATION.replaceAll(".", "\\.")}}{"\\n"}{end}`;
-  const ofOvn = tryGet(kubectl, ["nodes", `--output=jsonpath=${ovnPath}`]).then((lines) =>
-    lines.split("\n").flatMap(readOvnSubnets),
-  );
-  return Promise.all([...ofNodes, ofPools, ofOvn]);
+/** Returns the ranges from each place that can hold them. Which one applies depends on the CNI. */
+async function readCandidates(
+  api: ObjectApi,
+  nodes: readonly NodeNetwork[],
+): Promise<readonly (readonly string[])[]> {
+  const reads = [
+    api.listIfServed("CiliumNode", {}, ({ spec }) => items(fields(fields(spec).ipam).podCIDRs).map(text)),
+    // A disabled pool often stands for the pods of another cluster, so that traffic to them is not masqueraded.
+    api.listIfServed("IPPool", {}, ({ spec }) =>
+      fields(spec).disabled === true ? [] : [text(fields(spec).cidr)],
+    ),
+  ];
+  const ofPlugins = await Promise.all(reads.map((read) => api.unlessForbidden(read, RANGES_UNKNOWN)));
+  return [
+    nodes.flatMap(({ podCidrs }) => podCidrs),
+    ...ofPlugins.map((ranges = []) => ranges.flat()),
+    nodes.flatMap(({ ovnSubnets }) => ovnSubnets),
+  ];
 }
 
 /** Finds a range of `inner` that begins within a range of `outer`. Of two ranges that overlap, one begins within the other. */
@@ -164,24 +170,7 @@ function rangesInUse(candidates: readonly string[], pods: readonly string[]): re
     .filter((range) => byFamily.get(familyOfRange(range))?.every((address) => ranges.has({ address })));
 }
 
-function addressesOf(pod: unknown): readonly string[] {
-  const { spec, status } = fields(pod);
-  const { phase, podIPs } = fields(status);
-  if (fields(spec).hostNetwork === true || phase !== "Running") return [];
-  return items(podIPs).map((each) => text(fields(each).ip));
-}
-
-async function tryList(kubectl: Pick<Kubectl, "run">, args: readonly string[]): Promise<readonly unknown[]> {
-  const list = await tryGet(kubectl, [...args, "--output=json"]);
-  return list === "" ? [] : items(fields(JSON.parse(list)).items);
-}
-
-/** @returns an empty text if the cluster lacks the kind, or the user may not read it: the comparison must not stop a join */
-export async function tryGet(kubectl: Pick<Kubectl, "run">, args: readonly string[]): Promise<string> {
-  try {
-    return await kubectl.run(["get", ...args]);
-  } catch (error) {
-    if (error instanceof DaemonError) return "";
-    throw error;
-  }
+function addressesOf({ spec, status }: Pod): readonly string[] {
+  if (spec.hostNetwork || status?.phase !== "Running") return [];
+  return status.podIPs?.map(({ ip }) => ip) ?? [];
 }

@@ -6,16 +6,15 @@ import {
   Translations,
 } from "../../model/network/translation.ts";
 import { MEMBERS, type Member } from "../../setup/members.ts";
+import type { ObjectApi } from "../../setup/object-api.ts";
 import { usageError } from "../../setup/usage-error.ts";
+import { fields, items, text } from "../../text/json.ts";
 import { quoteValue } from "../../text/printable.ts";
 import { splitList } from "../../text/typed-values.ts";
-import type { Kubectl } from "../kubectl.ts";
-import { type PlannedCluster, rangesReachedDirectly, tryGet } from "./pod-range-overlap.ts";
+import { type PlannedCluster, rangesReachedDirectly } from "./pod-range-overlap.ts";
 
 /** The new `spec.translatedRanges` of members, by cluster id. An empty list ends the translation. */
 export type TranslateFlags = ReadonlyMap<string, readonly TranslatedRange[]>;
-
-const SCHEMA_PATH = "{.spec.versions[0].schema.openAPIV3Schema.properties.spec.properties}";
 
 /** @param values those of `--translate`: lists of `CLUSTER:FROM=TO` or `CLUSTER:none` */
 export function parseTranslateFlags(values: readonly string[]): TranslateFlags {
@@ -52,7 +51,7 @@ function splitFlag(value: string): readonly string[] {
 /** @throws DaemonError CONFIG_INVALID if a daemon would refuse a new entry, or its `to` would hide the pods of another cluster */
 export async function checkTranslations(
   flags: TranslateFlags,
-  clusters: readonly (PlannedCluster & { readonly kubectl: Pick<Kubectl, "run"> })[],
+  clusters: readonly (PlannedCluster & { readonly api: ObjectApi })[],
 ): Promise<void> {
   const ids = clusters.map(({ id }) => id);
   const unknown = [...flags.keys()].find((id) => !ids.includes(id));
@@ -63,21 +62,27 @@ export async function checkTranslations(
   for (const here of clusters) {
     const changed = ids.filter((id) => id !== here.id && flags.get(id)?.length);
     if (changed.length === 0) continue;
-    const get = (path: string, ...what: string[]) =>
-      tryGet(here.kubectl, [...what, `--output=jsonpath=${path}`]);
-    const [schema, services, nodes] = await Promise.all([
-      get(SCHEMA_PATH, "crd", MEMBERS),
-      get("{.items[*].spec.cidrs[*]}", "servicecidrs"),
-      get("{.items[*].status.addresses[*].address}", "nodes"),
+    const { api } = here;
+    const effect = "--translate is not checked completely";
+    const [crd, services = [], nodes = []] = await Promise.all([
+      api.unlessForbidden(api.get("CustomResourceDefinition", MEMBERS), effect),
+      api.unlessForbidden(
+        api.listIfServed("ServiceCIDR", {}, ({ spec }) => items(fields(spec).cidrs).map(text)),
+        effect,
+      ),
+      api.unlessForbidden(
+        api.list("Node", {}, ({ status }) => status?.addresses ?? []),
+        effect,
+      ),
     ]);
-    if (schema !== "" && !schema.includes("translatedRanges"))
+    if (crd !== undefined && !JSON.stringify(crd.spec).includes('"translatedRanges"'))
       throw usageError(
         `--translate needs Causeway 0.4.0 or newer in context "${here.context}": upgrade it first`,
       );
     const translations = new Translations(entriesOf(here), [
       { owner: "the addresses that cannot be endpoints", ranges: NON_ENDPOINT_RANGES },
-      { owner: `the Services of ${here.id}`, ranges: services.split(/\s+/) },
-      { owner: `the nodes of ${here.id}`, ranges: nodes.split(/\s+/) },
+      { owner: `the Services of ${here.id}`, ranges: services.flat() },
+      { owner: `the nodes of ${here.id}`, ranges: nodes.flat().map(({ address }) => address) },
       ...clusters.map((each) => ({
         owner: `the pods of ${each.id}`,
         ranges: rangesReachedDirectly(here, each),

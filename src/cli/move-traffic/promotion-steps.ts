@@ -1,11 +1,12 @@
 /** Writes what `planPromotion` has decided. */
-import { nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
+
+import type { ServiceName } from "../../model/names.ts";
 import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
 import { fields } from "../../text/json.ts";
 import { type DaemonClient, parseResponse } from "../common/daemon-client.ts";
 import type { Session } from "../common/session.ts";
-import { EXPORTS } from "../inspect/namespace-objects.ts";
+import { annotateExport } from "./export-drain.ts";
 import { isFirstTermVersion, type PromotionPlan, type Site } from "./promotion-plan.ts";
 
 export type WritableSite = Site & { readonly daemon: DaemonClient };
@@ -19,7 +20,7 @@ export async function writePromotion(
   const { holder, annotation, consenting, standbys, lagging, term, isCleared } = plan;
   const changed = new Set<string>();
   const annotate = async (site: WritableSite, value: string | undefined) => {
-    await annotateExport(session, site, service, value);
+    await writeTerm(session, site, service, value);
     changed.add(site.context);
   };
   for (const site of lagging) {
@@ -47,35 +48,25 @@ export async function readExplanation(
 }
 
 /** @param value undefined removes the annotation */
-async function annotateExport(
+async function writeTerm(
   { output }: Session,
   { context, daemon }: WritableSite,
   service: ServiceName,
   value: string | undefined,
 ): Promise<void> {
-  const change = value === undefined ? `${TERM_ANNOTATION}-` : `${TERM_ANNOTATION}=${value}`;
-  await daemon.kubectl.annotate(EXPORTS, nameOf(service), namespaceOf(service), change);
+  await annotateExport(daemon.kubectl, service, TERM_ANNOTATION, value ?? null);
   output.progress(
     value === undefined
       ? `Removed ${TERM_ANNOTATION}=0 from the ServiceExport in ${context}.`
-      : `Set ${change} on the ServiceExport in ${context}.`,
+      : `Set ${TERM_ANNOTATION}=${value} on the ServiceExport in ${context}.`,
   );
 }
 
 /** A daemon follows a higher term in its own ClusterSetMember without further checks, because only administrators can write it. */
 async function storeTerm({ id, daemon }: WritableSite, item: object): Promise<void> {
-  const add = (path: string, value: unknown) => {
-    const patch = JSON.stringify([{ op: "add", path, value }]);
-    return daemon.kubectl.run([
-      "patch",
-      "clustersetmembers.causeway.dev",
-      id,
-      "--subresource=status",
-      "--type=json",
-      `--patch=${patch}`,
-    ]);
-  };
-  const member = await daemon.kubectl.get("clustersetmembers.causeway.dev", id);
+  const add = (path: string, value: unknown) =>
+    daemon.kubectl.api.patchStatus("ClusterSetMember", { name: id }, [{ op: "add", path, value }]);
+  const member = await daemon.kubectl.api.get("ClusterSetMember", id);
   await (fields(member?.status).terms === undefined
     ? add("/status/terms", [item])
     : add("/status/terms/-", item));

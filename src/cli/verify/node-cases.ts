@@ -1,10 +1,10 @@
 import { readConditions } from "../../kubernetes/objects/conditions.ts";
+import { isForbidden } from "../../setup/api-error.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { listText } from "../../text/printable.ts";
 import { oneLine, type Session } from "../common/session.ts";
 import { countText } from "../common/text.ts";
-import { isForbidden } from "../kubectl.ts";
 import { type CaseResult, NO_PACKETS, type Outcome, secondsSince, skipped } from "./cases.ts";
 import { PodNotStarted, type RunningProbe } from "./probe.ts";
 import type { Site } from "./sites.ts";
@@ -15,7 +15,7 @@ const MAX_NAMED = 3;
 
 export async function listNodes({ kubectl }: Site): Promise<readonly KubeObject[]> {
   try {
-    return await kubectl.list("nodes", undefined, "kubernetes.io/os=linux");
+    return await kubectl.api.list("Node", { labelSelector: "kubernetes.io/os=linux" });
   } catch (error) {
     throw isForbidden(error)
       ? usageError(`${kubectl.context}: --all-nodes needs the right to list Nodes`)

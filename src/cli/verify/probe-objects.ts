@@ -1,7 +1,7 @@
+import type { Kind } from "../../setup/kinds.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { fields, items } from "../../text/json.ts";
 import { DAEMON_CONTAINER } from "../common/replicas.ts";
-import { EXPORTS, POLICIES } from "../inspect/namespace-objects.ts";
 
 export const NAME_PREFIX = "causeway-verify-";
 /** Label of every object that one run of `verify` creates. Its value is the name of the run. */
@@ -44,10 +44,10 @@ export interface ProbeSpec {
 }
 
 /** The kinds to delete after a run. */
-export const PROBE_KINDS: Readonly<Record<ProbeSpec["objects"], string>> = {
-  pod: "pods",
-  exports: `${EXPORTS},services,pods`,
-  all: `${EXPORTS},${POLICIES},services,pods`,
+export const PROBE_KINDS: Readonly<Record<ProbeSpec["objects"], readonly Kind[]>> = {
+  pod: ["Pod"],
+  exports: ["ServiceExport", "Service", "Pod"],
+  all: ["ServiceExport", "FailoverPolicy", "Service", "Pod"],
 };
 
 /** Returns the objects that `verify` creates in one cluster, the pod first. */

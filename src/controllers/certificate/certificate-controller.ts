@@ -9,17 +9,10 @@ import type { ClusterId } from "../../model/names.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { fingerprints } from "../../setup/ca-fingerprints.ts";
 import type { ObjectApi } from "../../setup/object-api.ts";
-import type { KubeObject } from "../../setup/object-types.ts";
+import type { Secret } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { parseCertificates, parsePrivateKey } from "../../trust/pem.ts";
-import {
-  ANNOTATIONS,
-  type Annotations,
-  CA_SECRET,
-  CERT_MANAGER_ANNOTATION,
-  secretPath,
-  TLS_SECRET,
-} from "./secrets.ts";
+import { ANNOTATIONS, type Annotations, CA_SECRET, CERT_MANAGER_ANNOTATION, TLS_SECRET } from "./secrets.ts";
 
 const DAY_MS = 86_400_000;
 const CA_LIFETIME_MS = 3_650 * DAY_MS;
@@ -30,11 +23,6 @@ const BACKDATE_MS = 3_600_000;
 /** A replaced CA stays trusted for this time, in which the kubelets deliver the new certificate to all replicas. */
 export const CA_OVERLAP_MS = 180_000;
 const INTERVAL_MS = 5_000;
-
-interface Secret extends KubeObject {
-  /** The values are in base64. */
-  readonly data?: Readonly<Record<string, string>>;
-}
 
 /**
  * The decoded data of a Secret. The CA's Secret has these keys:
@@ -86,8 +74,8 @@ export class CertificateController {
   async reconcile(): Promise<string | undefined> {
     const { api, namespace, cluster } = this.#options;
     // Read the certificate before the CA. If a second controller issues a certificate in between, our write fails with a conflict.
-    const tls = await api.get<Secret>(secretPath(TLS_SECRET, namespace));
-    const ca = await api.get<Secret>(secretPath(CA_SECRET, namespace));
+    const tls = await api.get("Secret", TLS_SECRET, namespace);
+    const ca = await api.get("Secret", CA_SECRET, namespace);
     for (const { metadata } of [ca, tls].filter((secret) => secret !== undefined)) {
       const owner = metadata.annotations?.[ANNOTATIONS.cluster];
       if (owner === undefined) return `Secret ${metadata.name} is from another issuer and stays as it is`;
@@ -221,7 +209,7 @@ export class CertificateController {
     const metadata = { ...before?.metadata, name, namespace, annotations };
     const secret = { ...before, apiVersion: "v1", kind: "Secret", metadata, data: encode(files) };
     if (isDeepStrictEqual(secret, before)) return;
-    await api.save(secretPath(name, namespace), secret);
+    await api.save(secret);
     log.info({ secret: name, ...status }, "Secret written");
   }
 }

@@ -29,7 +29,3 @@ export function hasOtherIssuer(tls: KubeObject | undefined): boolean {
   const { annotations = {} } = tls.metadata;
   return CERT_MANAGER_ANNOTATION in annotations || !(ANNOTATIONS.cluster in annotations);
 }
-
-export function secretPath(name: string, namespace: string): string {
-  return `/api/v1/namespaces/${namespace}/secrets/${name}`;
-}

@@ -1,13 +1,7 @@
 import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import { CLUSTER_ID_PROPERTY } from "../../kubernetes/clusterset-member/cluster-property-controller.ts";
-import {
-  apiVersionOf,
-  CLUSTER_PROPERTIES,
-  CLUSTERSET_MEMBERS,
-  collectionPath,
-  objectPath,
-} from "../../kubernetes/objects/resources.ts";
+import { apiVersionOf, CLUSTER_PROPERTIES } from "../../kubernetes/objects/resources.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { parseClusterId } from "../../model/names.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -16,7 +10,7 @@ import { stepsOf } from "../../setup/cluster-dns/dns-plan.ts";
 import { applyDnsChanges, planClusterDns } from "../../setup/cluster-dns/forwarding.ts";
 import { NAMESPACE } from "../../setup/deploy-files.ts";
 import type { JoiningCluster } from "../../setup/join-plan.ts";
-import { isOwnMember, type Member } from "../../setup/members.ts";
+import { isOwnMember } from "../../setup/members.ts";
 import type { ObjectApi } from "../../setup/object-api.ts";
 import { listAtMost } from "./list-at-most.ts";
 import { type Cluster, isDeleting, isPaused, type ManagementCluster } from "./management-cluster.ts";
@@ -33,7 +27,6 @@ interface Workload extends JoiningCluster {
   readonly api: ObjectApi;
 }
 
-const MEMBERS_PATH = collectionPath(CLUSTERSET_MEMBERS, CLUSTERSET_MEMBERS.versions[0]);
 const MAX_MEMBERS = 1_024;
 const EVENTS = {
   accept: ["MemberAccepted", "Accepted cluster"],
@@ -104,7 +97,7 @@ export class Joiner {
     const wait = (what: string) => this.#warn(cluster, "JoinPending", `Waiting for ${what}`);
     const api = connections.use(await this.#management.connect(cluster));
     if (api === undefined) return wait(`Secret ${id}-kubeconfig`);
-    const members = await listAtMost<Member>(api, MEMBERS_PATH, MAX_MEMBERS);
+    const members = await listAtMost(api, "ClusterSetMember", MAX_MEMBERS);
     if (members === undefined) return wait("a ClusterResourceSet or a HelmChartProxy to install Causeway");
     const own = members.find(isOwnMember);
     if (own === undefined) await createClusterId(api, id);
@@ -143,8 +136,7 @@ export class Joiner {
   async #apply({ cluster, api }: Workload, change: MemberChange): Promise<void> {
     if (change.kind === "refuse") return this.#warn(cluster, "JoinFailed", change.message);
     const { name } = change.member.metadata;
-    const path = `${MEMBERS_PATH}/${encodeURIComponent(name)}`;
-    await (change.kind === "remove" ? api.delete(path) : api.save(path, change.member));
+    await (change.kind === "remove" ? api.delete("ClusterSetMember", { name }) : api.save(change.member));
     const [reason, action] = EVENTS[change.kind];
     if (name !== cluster.metadata.name)
       await this.#management.report(cluster, "Normal", reason, `${action} ${name}`);
@@ -182,10 +174,9 @@ export class Joiner {
  * objects to all clusters.
  */
 async function createClusterId(api: ObjectApi, id: string): Promise<void> {
-  for (const served of CLUSTER_PROPERTIES.versions)
-    if (await api.get(objectPath(CLUSTER_PROPERTIES, served, CLUSTER_ID_PROPERTY))) return;
+  if (await api.get("ClusterProperty", CLUSTER_ID_PROPERTY)) return;
   const [version] = CLUSTER_PROPERTIES.versions;
-  await api.save(objectPath(CLUSTER_PROPERTIES, version, CLUSTER_ID_PROPERTY), {
+  await api.create({
     apiVersion: apiVersionOf(CLUSTER_PROPERTIES, version),
     kind: CLUSTER_PROPERTIES.kind,
     metadata: { name: CLUSTER_ID_PROPERTY },

@@ -11,14 +11,12 @@ import { listAtMost } from "./list-at-most.ts";
 
 /** A Cluster of Cluster API, with the fields that the joiner reads. The joiner adds Clusters to the clusterset. */
 export interface Cluster extends KubeObject {
-  readonly metadata: KubeObject["metadata"] & { readonly uid?: string; readonly deletionTimestamp?: string };
   readonly spec?: {
     readonly paused?: boolean;
     readonly clusterNetwork?: { readonly pods?: { readonly cidrBlocks?: readonly string[] } };
   };
 }
 
-const VERSIONS = ["v1beta2", "v1beta1"];
 /** Each cluster has a ClusterSetMember for every cluster, so the joiner's memory grows with the square of the number of clusters. */
 const MAX_CLUSTERS = 128;
 const MAX_MESSAGE_LENGTH = 1_000;
@@ -39,11 +37,11 @@ export class ManagementCluster {
 
   /** Throws instead of returning a partial list, because the joiner removes missing Clusters from the clusterset. */
   async listClusters(labelSelector: string): Promise<readonly Cluster[]> {
-    for (const version of VERSIONS) {
-      const path = `/apis/cluster.x-k8s.io/${version}/namespaces/${this.namespace}/clusters`;
-      const clusters = await listAtMost<Cluster>(this.#api, path, MAX_CLUSTERS, labelSelector);
-      if (clusters !== undefined) return clusters;
-    }
+    const clusters = await listAtMost(this.#api, "Cluster", MAX_CLUSTERS, {
+      namespace: this.namespace,
+      labelSelector,
+    });
+    if (clusters !== undefined) return clusters;
     throw new DaemonError(
       "API_REFUSED",
       "Cluster API is not installed: run the joiner in the management cluster",
@@ -53,7 +51,7 @@ export class ManagementCluster {
   /** @returns undefined until Cluster API has written the cluster's kubeconfig */
   async connect({ metadata }: Cluster): Promise<ObjectApi | undefined> {
     const name = `${metadata.name}-kubeconfig`;
-    const secret = await this.#api.get(`/api/v1/namespaces/${this.namespace}/secrets/${name}`);
+    const secret = await this.#api.get("Secret", name, this.namespace);
     if (secret === undefined) return undefined;
     const account = parseInlineAccount(
       `in Secret ${name}`,
@@ -80,7 +78,7 @@ export class ManagementCluster {
     const event = {
       apiVersion: "v1",
       kind: "Event",
-      metadata: { name: `${name}.${crypto.randomUUID()}` },
+      metadata: { name: `${name}.${crypto.randomUUID()}`, namespace: this.namespace },
       involvedObject: {
         apiVersion: cluster.apiVersion,
         kind: "Cluster",
@@ -96,7 +94,7 @@ export class ManagementCluster {
       lastTimestamp: now,
     };
     try {
-      await this.#api.save(`/api/v1/namespaces/${this.namespace}/events/${event.metadata.name}`, event);
+      await this.#api.create(event);
     } catch (error) {
       this.#log.warn({ cluster: name, problem: messageOf(error) }, "cannot record an Event");
     }

@@ -1,14 +1,14 @@
 /** Reads and changes the configuration of a cluster's DNS. */
+
 import { DNS_SETTINGS } from "../../config/dns-settings.ts";
-import { ENDPOINT_SLICES, NODES, SERVICES } from "../../kubernetes/objects/resources.ts";
 import { familyOf, parseAddress } from "../../model/network/address.ts";
 import { fields, items, text } from "../../text/json.ts";
+import { ApiError, type Failure } from "../api-error.ts";
 import { parseSettings } from "../daemon-settings.ts";
-import { ApiRefusal, type ObjectApi } from "../object-api.ts";
-import type { ConfigMap, Service } from "../object-types.ts";
+import type { ObjectApi } from "../object-api.ts";
 import { usageError } from "../usage-error.ts";
 import { type DnsChange, type DnsPlan, MANUAL, NOTHING_TO_DO, type Wanted } from "./dns-plan.ts";
-import { configMapPath, findClusterDns } from "./find-servers.ts";
+import { findClusterDns } from "./find-servers.ts";
 import { planDns } from "./plan-dns.ts";
 import { showConfigMap } from "./platforms.ts";
 import { IMPORTED_KEY } from "./server-blocks.ts";
@@ -24,7 +24,7 @@ export interface DaemonView {
 const OWN_SLICES = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io";
 
 /** The statuses with which RBAC, admission webhooks and admission policies deny a write. */
-const DENIED: readonly number[] = [400, 403, 422];
+const DENIED: readonly Failure[] = [400, 403, 422];
 
 /** Plans the changes that make the cluster's DNS forward the zones and the reverse ranges of the daemon's settings. */
 export async function planClusterDns(
@@ -55,7 +55,7 @@ export async function applyDnsPlan(api: ObjectApi, plan: DnsPlan): Promise<DnsPl
     await applyDnsChanges(api, plan.changes);
     return plan;
   } catch (error) {
-    if (!(error instanceof ApiRefusal && DENIED.includes(error.status))) throw error;
+    if (!(error instanceof ApiError && DENIED.includes(error.failure))) throw error;
     const steps = plan.changes.map(
       ({ configMap, key, after }) =>
         `An administrator must set key ${key} of ${showConfigMap(configMap)} to this text:\n${after}`,
@@ -74,13 +74,13 @@ export async function applyDnsChanges(api: ObjectApi, changes: readonly DnsChang
     );
     const { resourceVersion } = metadata;
     if (resourceVersion === undefined)
-      await api.save(configMapPath(metadata), { apiVersion: "v1", kind: "ConfigMap", metadata, data });
-    else await api.patch(configMapPath(metadata), { metadata: { resourceVersion }, data });
+      await api.create({ apiVersion: "v1", kind: "ConfigMap", metadata, data });
+    else await api.patch("ConfigMap", metadata, { metadata: { resourceVersion }, data });
   }
 }
 
 export async function readDaemonAddress(api: ObjectApi, namespace: string): Promise<string | undefined> {
-  const service = await api.get<Service>(`/api/v1/namespaces/${namespace}/services/causeway-dns`);
+  const service = await api.get("Service", "causeway-dns", namespace);
   return service?.spec.clusterIP || undefined;
 }
 
@@ -88,7 +88,7 @@ export async function readDnsSettings(
   api: ObjectApi,
   namespace: string,
 ): Promise<Record<"zones" | "reverseRanges", readonly string[]>> {
-  const configMap = await api.get<ConfigMap>(configMapPath({ name: "causeway", namespace }));
+  const configMap = await api.get("ConfigMap", "causeway", namespace);
   const dns = configMap?.data?.["daemon.yaml"] ? fields(fields(parseSettings(configMap).toJS()).dns) : {};
   const read = (key: "zones" | "reverseRanges") => {
     const setting = DNS_SETTINGS[key];
@@ -105,9 +105,9 @@ export async function readDnsSettings(
 /** Lists the nodes' pod ranges, which many network plugins ignore, and the addresses that have names in the cluster's domain. */
 async function listOwnRanges(api: ObjectApi): Promise<readonly string[]> {
   const [podRanges, ...addresses] = await Promise.all([
-    api.list(NODES, "", ({ spec }) => items(fields(spec).podCIDRs)),
-    api.list(SERVICES, "", ({ spec }) => items(fields(spec).clusterIPs)),
-    api.list(ENDPOINT_SLICES, OWN_SLICES, ({ endpoints }) =>
+    api.list("Node", {}, ({ spec }) => spec?.podCIDRs ?? []),
+    api.list("Service", {}, ({ spec }) => spec.clusterIPs ?? []),
+    api.list("EndpointSlice", { labelSelector: OWN_SLICES }, ({ endpoints }) =>
       items(endpoints).flatMap((endpoint) => items(fields(endpoint).addresses)),
     ),
   ]);
@@ -116,5 +116,5 @@ async function listOwnRanges(api: ObjectApi): Promise<readonly string[]> {
     .map(text)
     .filter((address) => parseAddress(address) !== undefined)
     .map((address) => `${address}/${familyOf(address) === "IPv4" ? 32 : 128}`);
-  return [...podRanges.flat().map(text), ...hosts];
+  return [...podRanges.flat(), ...hosts];
 }

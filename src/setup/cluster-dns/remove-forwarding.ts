@@ -4,14 +4,7 @@ import type { ObjectApi } from "../object-api.ts";
 import type { ConfigMap } from "../object-types.ts";
 import { CorefileError } from "./corefile.ts";
 import type { DnsChange } from "./dns-plan.ts";
-import {
-  CACHE_NAMES,
-  configMapPath,
-  ignoreForbidden,
-  listDnsNamespaces,
-  listIfAllowed,
-  SYSTEM_NAMESPACE,
-} from "./find-servers.ts";
+import { CACHE_NAMES, listDnsNamespaces, ONLY_USUAL_NAMES, SYSTEM_NAMESPACE } from "./find-servers.ts";
 import { applyDnsChanges, readDaemonAddress, readDnsSettings } from "./forwarding.ts";
 import { findOwnBlocks } from "./own-blocks.ts";
 import { planRemoval } from "./plan-coredns.ts";
@@ -27,9 +20,10 @@ const USUAL_NAMES = ["coredns", "coredns-custom", RKE2_CONFIG_MAP];
  * @returns warnings
  */
 export async function removeForwarding(api: ObjectApi, namespace: string): Promise<readonly string[]> {
+  const effect = "a block for the daemon may stay in the cluster's DNS";
   try {
-    const address = await readDaemonAddress(api, namespace).catch(ignoreForbidden);
-    const settings = await readDnsSettings(api, namespace).catch(ignoreForbidden);
+    const address = await api.unlessForbidden(readDaemonAddress(api, namespace), effect);
+    const settings = await api.unlessForbidden(readDnsSettings(api, namespace), effect);
     const zones = settings?.zones ?? DNS_SETTINGS.zones.fallback;
     const plans = (await listConfigMaps(api, address)).flatMap((configMap) =>
       Object.keys(configMap.data ?? {})
@@ -72,13 +66,10 @@ export function planFileRemoval(
 
 /** Outside kube-system, a block for another address may belong to a virtual cluster with its own Causeway. */
 async function listConfigMaps(api: ObjectApi, address: string | undefined): Promise<readonly ConfigMap[]> {
-  const list = (namespace: string) =>
-    listIfAllowed<ConfigMap>(api, `/api/v1/namespaces/${namespace}/configmaps`);
+  const list = async (namespace: string) =>
+    (await api.unlessForbidden(api.list("ConfigMap", { namespace }), ONLY_USUAL_NAMES)) ?? [];
   const system = await list(SYSTEM_NAMESPACE);
-  if (system.length === 0) {
-    const found = await Promise.all(USUAL_NAMES.map((name) => api.get<ConfigMap>(configMapPath({ name }))));
-    return found.filter((configMap) => configMap !== undefined);
-  }
+  if (system.length === 0) return api.getAll("ConfigMap", USUAL_NAMES, SYSTEM_NAMESPACE);
   const namespaces = (await listDnsNamespaces(api)).filter((namespace) => namespace !== SYSTEM_NAMESPACE);
   const hasAddress = ({ data = {} }: ConfigMap) =>
     address !== undefined && Object.values(data).some((file) => file.split(/\s+/).includes(address));

@@ -77,7 +77,7 @@ test("check names the pods that cannot reach the API server, and the step, until
   writeFileSync(`${folder}/pods.json`, JSON.stringify({ items: [replica] }));
   const checkAfter = async (message: string): Promise<string> => {
     await eventually(message, () => controllerLog().includes(message));
-    cluster.answerText("logs pod/one", controllerLog());
+    cluster.setLog(controllerLog());
     return (await causeway(...CHECK)).stdout;
   };
   const blocked = await checkAfter("does not answer");

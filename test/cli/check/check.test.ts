@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { metricFindings } from "../../../src/cli/check/in-cluster.ts";
 import { VERSION } from "../../../src/daemon/version.ts";
@@ -7,6 +6,7 @@ import { facts, member, NOW_MS } from "../../http/facts.ts";
 import { crd, EXPORTS, IMPORTS, MEMBERS, olderMemberCrd, POLICIES } from "../../kubernetes/world.ts";
 import { CART } from "../../resolve/builders.ts";
 import { expectCommand } from "../common/expect-command.ts";
+import { FORBIDDEN } from "../common/fake-api.ts";
 import { fakeCluster, podWith } from "../common/fake-cluster.ts";
 
 const REFUSED_ROLLOUT = {
@@ -75,11 +75,11 @@ test("check warns if the certificate controller is scaled to 0, crashes or was d
     /controller/i,
     "an installation without the controller",
   );
-  cluster.answer("get serviceaccount causeway-certificate", {});
+  cluster.answer("/serviceaccounts/causeway-certificate", {});
   await check(1, /! CertificateController: Deployment causeway-certificate is missing/);
-  cluster.answer("get deployment causeway-certificate", { spec: { replicas: 0 } });
+  cluster.answer("/deployments/causeway-certificate", { spec: { replicas: 0 } });
   await check(1, /scaled to 0.*\n +repair: .* scale deployment\/causeway-certificate --replicas=1/);
-  cluster.answer("get deployment causeway-certificate", { spec: { replicas: 1 } });
+  cluster.answer("/deployments/causeway-certificate", { spec: { replicas: 1 } });
   const setPod = (container: object) =>
     cluster.answer("name=causeway-certificate", {
       items: [
@@ -94,21 +94,21 @@ test("check warns if the certificate controller is scaled to 0, crashes or was d
   await check(1, /is not renewed\n +one: CrashLoopBackOff, 3 restarts/);
   setPod({ ready: true });
   await check(0, /✓ the certificate controller runs/);
-  cluster.answer("get deployment causeway-certificate", REFUSED_ROLLOUT);
+  cluster.answer("/deployments/causeway-certificate", REFUSED_ROLLOUT);
   await check(1, /! CertificateController: .*\n +new pods cannot be created/);
 });
 
 test("check reports pods of the daemon that are missing or cannot be created", async () => {
   await using cluster = await fakeCluster({ leader: { status: () => facts() } });
   const check = (deployment: object | string, code: number, ...patterns: readonly RegExp[]) => {
-    cluster.answer("get deployment causeway --", deployment);
+    cluster.answer("/deployments/causeway ", deployment);
     return expectCommand("check --only daemon", code, ...patterns);
   };
   const cause = /new pods cannot be created: .*is 100m\n +next: .*reason=FailedCreate/;
   await check(REFUSED_ROLLOUT, 1, /! Replicas: 1 of 1 replica ready/, cause);
   await check({ spec: { replicas: 2 } }, 1, /! Replicas: 1 of 2 replicas ready/);
-  await check("Error from server (Forbidden)", 0, /✓ 1 of 1 replica ready/);
-  cluster.answer("/namespaces/causeway-system", { metadata: {}, items: [] });
+  await check(FORBIDDEN, 0, /✓ 1 of 1 replica ready/);
+  cluster.answer("/pods labelSelector", { items: [] });
   await check(REFUSED_ROLLOUT, 2, /no daemon runs/, cause);
 });
 
@@ -131,17 +131,16 @@ test("check names the context of a silent peer only if it is known, and advises 
   const members = [member("prod", { verdict: "unreachable", addresses: ["old.example:7300"] })];
   await using cluster = await fakeCluster({ leader: { status: () => facts({ members }) } });
   await expectCommand("check --only peers", 1, /next: .* check --contexts east,CONTEXT_OF_prod\n/);
-  const own = (address: string) =>
-    JSON.stringify({
-      items: [{ metadata: { name: "prod" }, status: { sequencer: "a", addresses: [address] } }],
-    });
-  writeFileSync(`${cluster.folder}/gke_prod.members`, own("old.example:7300"));
+  const own = (address: string) => ({
+    items: [{ metadata: { name: "prod" }, status: { sequencer: "a", addresses: [address] } }],
+  });
+  cluster.answer(/^gke_prod .*members /, own("old.example:7300"));
   await expectCommand(
     "check --only peers --contexts east,gke_prod",
     1,
     /next: .* peers -o wide --contexts east,gke_prod\n/,
   );
-  writeFileSync(`${cluster.folder}/gke_prod.members`, own("new.example:7300"));
+  cluster.answer(/^gke_prod .*members /, own("new.example:7300"));
   await expectCommand(
     "check --only peers --contexts east,gke_prod",
     1,
@@ -153,7 +152,7 @@ test("check names the tool that owns a member before it advises a change of that
   const members = [member("prod", { verdict: "unreachable", addresses: ["old.example:7300"] })];
   await using cluster = await fakeCluster({ leader: { status: () => facts({ members }) } });
   const write = (context: string, item: object) =>
-    writeFileSync(`${cluster.folder}/${context}.members`, JSON.stringify({ items: [item] }));
+    cluster.answer(new RegExp(`^${context} .*members `), { items: [item] });
   write("west", { metadata: { name: "prod" }, status: { sequencer: "a", addresses: ["new.example:7300"] } });
   write("east", { metadata: { name: "prod", labels: { "kustomize.toolkit.fluxcd.io/name": "members" } } });
   await expectCommand(
@@ -169,20 +168,21 @@ test("check and status name the memory limit at which a pod was killed", async (
   const waiting = { reason: "CrashLoopBackOff", message: "back-off 10s" };
   const cause = /killed at its memory limit of 64Mi/;
   for (const container of [{ state: { waiting }, lastState: killed }, { state: killed }]) {
-    cluster.answer("labelSelector", { items: [podWith(container)] });
+    cluster.answer("/pods labelSelector", { items: [podWith(container)] });
     await expectCommand("check --only daemon", 2, cause, /repair: .* --limits=memory=1024Mi/);
     await expectCommand("status", 2, cause);
   }
-  cluster.answer("labelSelector", { items: [podWith({ ready: true, lastState: killed })] });
+  cluster.answer("/pods labelSelector", { items: [podWith({ ready: true, lastState: killed })] });
   await expectCommand("check --only daemon", 0, cause);
 });
 
 test("check raises the memory limit of a Helm release by its value, and not with kubectl", async () => {
   await using cluster = await fakeCluster({ one: { status: () => facts() } });
   const lastState = { terminated: { reason: "OOMKilled", exitCode: 137 } };
-  cluster.answer("labelSelector", { items: [podWith({ ready: true, lastState })] });
+  cluster.answer("/pods labelSelector", { items: [podWith({ ready: true, lastState })] });
   const metadata = { annotations: { "meta.helm.sh/release-name": "mesh" } };
-  cluster.answer("get deployment/causeway", { items: [{ metadata }] });
+  cluster.answer("/deployments/causeway ", { metadata });
+  cluster.answer("/clusterrolebindings/", FORBIDDEN);
   await expectCommand(
     "check --only daemon",
     0,
@@ -204,8 +204,8 @@ test("check reports a budget that blocks every drain, or protects no replica", a
       },
     };
     cluster.answer("/nodes", { items });
-    cluster.answer("get deployment causeway --", { spec: { replicas, template } });
-    cluster.answer("get poddisruptionbudget", { spec: { minAvailable } });
+    cluster.answer("/deployments/causeway ", { spec: { replicas, template } });
+    cluster.answer("/poddisruptionbudgets", { spec: { minAvailable } });
     return expectCommand("check --only daemon", 0);
   };
   assert.match(await check([controlPlane, {}], 2, 1), /one worker node.*\n.*"minAvailable":0/);
@@ -219,22 +219,21 @@ test("check reports a budget that blocks every drain, or protects no replica", a
 });
 
 test("check and status do not conclude from a failed request that no daemon is installed", async () => {
-  for (const request of ["--raw=/api/v1/namespaces/causeway-system", "get deployment causeway"]) {
+  for (const request of ["/api/v1/namespaces/causeway-system ", "/deployments/causeway"]) {
     await using cluster = await fakeCluster({});
-    cluster.answer("--raw=/api/v1/namespaces/causeway-system", { metadata: {} });
     cluster.answer(request, "Unable to connect to the server: i/o timeout");
-    cluster.answer("labelSelector", { items: [] });
+    cluster.answer("/pods labelSelector", { items: [] });
     for (const line of ["check --only daemon", "status"])
       assert.doesNotMatch(await expectCommand(line, 3, /i\/o timeout/), /install|no daemon/i);
-    cluster.answer(request, 'Error from server (Forbidden): "causeway" is forbidden: User "dev"');
-    cluster.answer("labelSelector", { items: [] });
+    cluster.answer(request, FORBIDDEN);
+    cluster.answer("/pods labelSelector", { items: [] });
     await expectCommand("status", 3, /No daemon in namespace causeway-system: install/);
   }
 });
 
 test("check prints a request that fails in all contexts once", async () => {
   await using cluster = await fakeCluster({ leader: {} });
-  cluster.answer("get customresourcedefinitions", "Unable to connect to the server: i/o timeout");
+  cluster.answer("/customresourcedefinitions", "Unable to connect to the server: i/o timeout");
   const printed = await expectCommand("check --only cluster --contexts east,west", 3);
   assert.equal(printed.match(/i\/o timeout/g)?.length, 1);
 });
@@ -244,11 +243,10 @@ test("check names a CRD that is older than the daemon, and the command that upda
   await using cluster = await fakeCluster({
     leader: { status: () => facts({ self: { ...facts().self, version } }) },
   });
-  cluster.answer("--raw=/version", { minor: "34", gitVersion: "v1.34.0" });
   const check = (members: object, exitStatus: number, pattern: RegExp) => {
-    cluster.answer("get customresourcedefinitions", {
-      items: [members, ...[EXPORTS, IMPORTS, POLICIES].map(crd)],
-    });
+    cluster.answer(`/customresourcedefinitions/${MEMBERS}`, members);
+    for (const name of [EXPORTS, IMPORTS, POLICIES])
+      cluster.answer(`/customresourcedefinitions/${name}`, crd(name));
     return expectCommand("check --only cluster", exitStatus, pattern);
   };
   const older = olderMemberCrd();

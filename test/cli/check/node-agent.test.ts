@@ -2,6 +2,7 @@ import { test } from "node:test";
 import type { DataPlane } from "../../../src/model/data-plane.ts";
 import { facts } from "../../http/facts.ts";
 import { expectCommand } from "../common/expect-command.ts";
+import { NOT_FOUND } from "../common/fake-api.ts";
 import { type FakeCluster, fakeCluster, podWith } from "../common/fake-cluster.ts";
 
 const READY = { status: { desiredNumberScheduled: 2, numberAvailable: 2 } };
@@ -18,11 +19,13 @@ function clusterWith(name: DataPlane): Promise<FakeCluster> {
 test("check counts the nodes of the agent, and warns if the DaemonSet or the daemon's setting is missing", async () => {
   await using cluster = await clusterWith("kube-proxy");
   cluster.answer("/daemonsets/causeway-node-agent", READY);
+  cluster.answer("/configmaps/causeway", {});
   await check(1, /! NodeAgent: .* lacks the setting.*\n +repair: .* install --node-agent on/);
   const containers = [{ args: ["--node-agent-namespace=causeway-node-agent"] }];
-  cluster.answer("/deployments/causeway", { spec: { template: { spec: { containers } } } });
+  cluster.answer("/daemonsets/causeway-node-agent", NOT_FOUND);
+  cluster.answer("/deployments/causeway ", { spec: { template: { spec: { containers } } } });
   await check(1, /! NodeAgent: DaemonSet causeway-node-agent is missing/);
-  cluster.answer("get daemonset", READY);
+  cluster.answer("/daemonsets/causeway-node-agent", READY);
   await check(0, /✓ the node agent is ready on 2 of 2 nodes/);
 });
 
@@ -33,11 +36,17 @@ test("check names the nodes on which the agent fails or has an old kernel", asyn
     "node-agent",
   );
   cluster.answer("/configmaps/causeway", SETTINGS);
-  cluster.answer("get daemonset", { status: { desiredNumberScheduled: 2 } });
+  cluster.answer("/daemonsets/causeway-node-agent", { status: { desiredNumberScheduled: 2 } });
   cluster.answer("name=causeway-node-agent", {
     items: ["a", "b"].map((nodeName) => ({ ...pod, spec: { nodeName, containers: [] } })),
   });
-  cluster.answer("kernelVersion", ["a: 5.4.0-200", "b: 5.13.0", "without-agent: 4.19.0"]);
+  const kernels = Object.entries({ a: "5.4.0-200", b: "5.13.0", "without-agent": "4.19.0" });
+  cluster.answer("/nodes", {
+    items: kernels.map(([name, kernelVersion]) => ({
+      metadata: { name },
+      status: { nodeInfo: { kernelVersion } },
+    })),
+  });
   await check(
     1,
     /ready on 0 of 2 nodes\n +a: .*nft failed/,
@@ -55,7 +64,7 @@ test("check warns of a data plane that bypasses the agent", async () => {
   ] as const) {
     await using cluster = await clusterWith(dataPlane);
     cluster.answer("/configmaps/causeway", SETTINGS);
-    cluster.answer("get daemonset", READY);
+    cluster.answer("/daemonsets/causeway-node-agent", READY);
     if (sign) cluster.answer(sign, { spec: { bpfEnabled: true } });
     await check(1, new RegExp(`no effect of the node agent: ${name}.*\n +repair: .* --node-agent off`));
   }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { expandContexts, unknownContextText } from "../../../src/cli/common/context-patterns.ts";
 import { causeway } from "../../support/run-command.ts";
 import { expectCommand } from "./expect-command.ts";
+import { NOT_FOUND } from "./fake-api.ts";
 import { fakeCluster } from "./fake-cluster.ts";
 
 const EU = "arn:aws:eks:eu-west-1:1:cluster/prod-eu";
@@ -36,7 +37,8 @@ test("a pattern without a match is wrong use, also beside one that matches, and 
 });
 
 test("a command that changes something first prints the contexts that matched, and a report does not", async () => {
-  await using _ = await fakeCluster({});
+  await using cluster = await fakeCluster({});
+  cluster.answer("/clustersetmembers", NOT_FOUND);
   for (const line of ["drain west", "pause", "join", "verify", "game-day east", "check --fix dns"]) {
     const { stderr } = await causeway(...line.split(" "), "--contexts=*st");
     assert.match(stderr, /^Contexts that match \*st:\n {2}east\n {2}west\n/, line);

@@ -44,7 +44,9 @@ test("DaemonClient asks a new pod after a rollout, although the old leader still
   await using client = await openClient();
   await client.status();
   const metadata = { name: "leader", deletionTimestamp: "2026-01-01T00:00:00Z" };
-  cluster.answer("labelSelector", { items: [{ ...readyPod("leader"), metadata }, readyPod("follower")] });
+  cluster.answer("/pods labelSelector", {
+    items: [{ ...readyPod("leader"), metadata }, readyPod("follower")],
+  });
   client.forgetReplica();
   await client.status();
   assert.deepEqual(cluster.calls().match(/pod\/.*/g), ["pod/leader :8310", "pod/follower :8310"]);
@@ -57,7 +59,7 @@ test("DaemonClient.replicas reuses the list of the last request, but no older on
   await client.status();
   assert.deepEqual(await names(), ["leader", "follower"]);
   assert.equal(cluster.calls().match(/labelSelector/g)?.length, 1);
-  cluster.answer("labelSelector", { items: [readyPod("leader"), readyPod("new")] });
+  cluster.answer("/pods labelSelector", { items: [readyPod("leader"), readyPod("new")] });
   await client.status();
   assert.deepEqual(await names(), ["leader", "new"]);
 });

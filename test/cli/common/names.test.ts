@@ -5,9 +5,9 @@ import { exporter, facts, imported, member, NOW_MS } from "../../http/facts.ts";
 import { serveSources } from "../../http/sources.ts";
 import { makeEndpoint } from "../../resolve/builders.ts";
 import { expectCommand } from "./expect-command.ts";
+import { FORBIDDEN, NOT_FOUND } from "./fake-api.ts";
 import { fakeCluster } from "./fake-cluster.ts";
 
-const NOT_FOUND = 'Error from server (NotFound): namespaces "shpo" not found';
 const leader = {
   status: () => facts({ imports: [{ imported: imported("shop/cart") }] }),
   explain: () => undefined,
@@ -16,16 +16,16 @@ const leader = {
 
 test("status is not healthy for a namespace that no context has, and suggests one", async () => {
   await using cluster = await fakeCluster({ leader });
-  cluster.answer("--raw=/api/v1/namespaces/shpo", NOT_FOUND);
+  cluster.answer("/api/v1/namespaces/shpo", NOT_FOUND);
   await expectCommand("status -n shpo", 3, /^\? east: No namespace is called shpo/);
   await expectCommand("status -n shpo --wait --timeout 1s", 3, /No namespace is called shpo/);
-  cluster.answer("--context=west get --raw=/api/v1/namespaces/shpo", { metadata: {} });
+  cluster.answer("west GET /api/v1/namespaces/shpo", { metadata: {} });
   await expectCommand("status -n shpo --contexts east,west", 0);
 });
 
 test("status trusts a namespace that the user may not read", async () => {
   await using cluster = await fakeCluster({ leader });
-  cluster.answer("--raw=/api/v1/namespaces/bank", "Error from server (Forbidden): no");
+  cluster.answer("/api/v1/namespaces/bank", FORBIDDEN);
   await expectCommand("status -n bank", 0);
 });
 
@@ -41,18 +41,6 @@ test("a service without a namespace has that of the contexts, if they agree", as
   writeFileSync(`${cluster.folder}/east.namespace`, "bank");
   await expectCommand("explain db", 2, /a service bank\/db/);
   await expectCommand("explain db --contexts east,west", 3, /different namespaces \(bank, default\)/);
-});
-
-test("an unknown context gets a suggestion or the known contexts, without the arguments of kubectl", async () => {
-  await using cluster = await fakeCluster({ leader });
-  for (const name of ["esat", "mars"])
-    cluster.answer(`--context=${name} get`, `error: context "${name}" does not exist`);
-  await expectCommand(
-    "status --context esat",
-    3,
-    /^\? esat: No context is called esat: did you mean east\?\n$/,
-  );
-  await expectCommand("drain west --context mars", 3, /No context is called mars; known are east, west\n$/);
 });
 
 test("--all-contexts selects every context of the kubeconfig, also before the command", async () => {
@@ -87,7 +75,7 @@ test("status counts a pod with two addresses once", async () => {
 
 test("a command with the namespace of a service names that of the daemon, and advises no second installation", async () => {
   await using cluster = await fakeCluster({ leader });
-  cluster.answer("/api/v1/namespaces/shop", { metadata: {}, items: [] });
+  cluster.answer("/shop/pods", { items: [] });
   await expectCommand("peers -n shop", 3, /it runs in causeway-system/);
   assert.doesNotMatch(await expectCommand("check --only daemon -n shop", 2), /install/);
 });

@@ -6,10 +6,11 @@ import { explain } from "../../../src/resolve/report/explain.ts";
 import { facts } from "../../http/facts.ts";
 import { EAST, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
 import { expectCommand } from "../common/expect-command.ts";
+import { FORBIDDEN } from "../common/fake-api.ts";
 import { type FakeCluster, fakeCluster } from "../common/fake-cluster.ts";
 
 const IN_WEST = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
-const READ_SERVICE = "get services cart";
+const READ_SERVICE = "/services/cart";
 
 function importing(imported: ImportedService, more: Partial<StatusFacts> = {}): Promise<FakeCluster> {
   const status = () => facts({ imports: [{ imported }], ...more });
@@ -35,7 +36,7 @@ test("explain says what a name in cluster.local reaches, and still explains the 
     1,
     /! Causeway does not serve .* own Service, which reaches no other cluster/,
   );
-  cluster.answer(READ_SERVICE, 'Error from server (Forbidden): services "cart" is forbidden: User "dev"');
+  cluster.answer(READ_SERVICE, FORBIDDEN);
   await expectCommand(line, 1, /does not serve cart.shop.svc.cluster.local. The name/);
   cluster.answer(READ_SERVICE, { metadata: { annotations: { "causeway.dev/attach": "cart" } } });
   assert.doesNotMatch(await expectCommand(line, 0), /does not serve/);
@@ -61,7 +62,7 @@ test("explain gives the command that exports a service", async () => {
     2,
     /If it is not exported yet, .* export shop\/orders --context CONTEXT/,
   );
-  cluster.answer("get services orders", { metadata: {} });
+  cluster.answer("/services/orders", { metadata: {} });
   await expectCommand("explain shop/orders", 2, /Next, export .* export shop\/orders --context east/);
 });
 
@@ -118,7 +119,7 @@ test("explain follows a Service of type ExternalName, and does not suggest its e
   );
   cluster.answer(READ_SERVICE, aliasFor("cart.example"));
   await expectCommand(line, 1, /! cart.shop.svc.cluster.local is an alias for cart.example:/);
-  cluster.answer("get services basket", aliasFor("cart.shop.svc.clusterset.local"));
+  cluster.answer("/services/basket", aliasFor("cart.shop.svc.clusterset.local"));
   const printed = await expectCommand("explain basket.shop.svc.cluster.local", 2);
   await expectCommand(/Next, follow the alias: \S+ (.*)/.exec(printed)![1]!, 0, /goes to west/);
 });

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { expectCommand } from "../common/expect-command.ts";
+import { FORBIDDEN } from "../common/fake-api.ts";
 import { type FakeCluster, fakeCluster } from "../common/fake-cluster.ts";
 
-const FORBIDDEN =
-  'Error from server (Forbidden): pods is forbidden: User "dev" cannot list resource "pods" in the namespace "causeway-system"';
 const READY = "Ready True Ready";
 const AVAILABLE = "EndpointsAvailable True EndpointsReady Traffic goes to west";
 
@@ -24,11 +23,8 @@ function cart(conditions: readonly string[], spec: object = {}): object {
 
 async function asDeveloper(): Promise<FakeCluster> {
   const cluster = await fakeCluster({});
-  cluster.answer("labelSelector", FORBIDDEN);
-  cluster.answer(
-    "get serviceimports",
-    cart([READY, AVAILABLE], { type: "ClusterSetIP", ips: ["10.96.0.9"] }),
-  );
+  cluster.answer("/pods labelSelector", FORBIDDEN);
+  cluster.answer("/serviceimports", cart([READY, AVAILABLE], { type: "ClusterSetIP", ips: ["10.96.0.9"] }));
   return cluster;
 }
 
@@ -42,14 +38,13 @@ test("status -n reads only the objects of the namespace if the user may not quer
     /shop\/cart +ClusterSetIP +10\.96\.0\.9 +Traffic goes to west/,
     /verify -n shop --context east/,
   );
-  for (const call of cluster.calls().match(/.* get (service|failover).*/g)!)
-    assert.match(call, /--namespace=shop/);
+  for (const call of cluster.calls().match(/.*\/(service|failover).*/g)!)
+    assert.match(call, /namespaces\/shop\//);
 });
 
 test("status -n rates the conditions of exports and imports by their effect", async () => {
   await using cluster = await asDeveloper();
-  const setExport = (...conditions: readonly string[]) =>
-    cluster.answer("get serviceexports", cart(conditions));
+  const setExport = (...conditions: readonly string[]) => cluster.answer("/serviceexports", cart(conditions));
   setExport(READY, "Imported Unknown NotReported west: not reported");
   await expectCommand("status -n shop", 0, /- NotReported ServiceExport shop\/cart: west: not reported/);
   setExport(READY, "Imported False NamespaceMissing west: \u001b[2J");
@@ -59,7 +54,7 @@ test("status -n rates the conditions of exports and imports by their effect", as
   setExport();
   await expectCommand("status -n shop", 1, /! NoConditions/);
   cluster.answer(
-    "get serviceimports",
+    "/serviceimports",
     cart(["Ready False Pending quota", "EndpointsAvailable False NoAddress"]),
   );
   await expectCommand("status -n shop", 2, /! Pending ServiceImport shop\/cart: quota/, /✗ NoAddress/);
@@ -67,9 +62,8 @@ test("status -n rates the conditions of exports and imports by their effect", as
 
 test("status -n has the same exit status from the objects as from the daemon", async () => {
   await using cluster = await asDeveloper();
-  const setImport = (...conditions: readonly string[]) =>
-    cluster.answer("get serviceimports", cart(conditions));
-  cluster.answer("get serviceexports", cart([READY, "Conflict True PortConflict,TypeConflict"]));
+  const setImport = (...conditions: readonly string[]) => cluster.answer("/serviceimports", cart(conditions));
+  cluster.answer("/serviceexports", cart([READY, "Conflict True PortConflict,TypeConflict"]));
   setImport(READY, "EndpointsAvailable False NodeLocalElsewhere");
   await expectCommand("status -n shop", 0, /- NodeLocalElsewhere/, /- PortConflict/);
   setImport("Ready False Pending webhook", "EndpointsAvailable Unknown WriteFailed");
@@ -83,7 +77,7 @@ test("explain shows the endpoints of the EndpointSlices if the user may not quer
     endpoints: [{ addresses: [address], conditions }],
   });
   const fromWest = { "multicluster.kubernetes.io/source-cluster": "west" };
-  cluster.answer("--selector=kubernetes.io/service-name=derived-1", {
+  cluster.answer("labelSelector=kubernetes.io/service-name=derived-1", {
     items: [
       slice({}, "10.1.0.1", { ready: false, serving: false }),
       slice(fromWest, "10.2.0.1", {}),
@@ -102,7 +96,7 @@ test("explain shows the endpoints of the EndpointSlices if the user may not quer
 test("without the daemon, status and explain name a policy without a target, and explain a name in cluster.local", async () => {
   await using cluster = await asDeveloper();
   cluster.answer(
-    "get failoverpolicies",
+    "/failoverpolicies",
     cart(["Accepted True Accepted", "InEffect False NoServiceImport misspelt"]),
   );
   for (const line of ["status -n shop", "explain shop/cart"])
@@ -118,17 +112,17 @@ test("without the daemon, status and explain name a policy without a target, and
 test("explain reads the type, address and ports of a declared import from the daemon's objects", async () => {
   await using cluster = await asDeveloper();
   const declared = { metadata: { namespace: "shop", name: "cart" }, spec: { type: "Headless", ports: [] } };
-  cluster.answer("get serviceimports", { items: [declared] });
+  cluster.answer("/serviceimports", { items: [declared] });
   await expectCommand("explain shop/cart", 2, /does not import the service/);
   const metadata = {
     namespace: "shop",
     name: "derived-1",
     labels: { "multicluster.kubernetes.io/service-name": "cart" },
   };
-  cluster.answer("get services ", {
+  cluster.answer("/services ", {
     items: [{ metadata, spec: { clusterIPs: ["10.96.0.9", "fd00::9"], ports: [{ port: 80 }] } }],
   });
-  cluster.answer("get endpointslices", { items: [{ metadata, addressType: "IPv4" }] });
+  cluster.answer("/endpointslices", { items: [{ metadata, addressType: "IPv4" }] });
   await expectCommand(
     "explain cart.shop.svc.clusterset.local:81",
     1,

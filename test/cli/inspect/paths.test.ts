@@ -100,7 +100,7 @@ async function replicasWith(...paths: readonly (PathView | undefined)[]) {
   const items = names
     .map(readyPod)
     .map((pod, at) => ({ ...pod, spec: { ...pod.spec, nodeName: `node-${at}` } }));
-  cluster.answer("labelSelector", { items });
+  cluster.answer("/pods labelSelector", { items });
   return cluster;
 }
 

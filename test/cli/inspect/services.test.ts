@@ -166,7 +166,7 @@ test("services suggests explain in a context that sees what is not normal", asyn
       imports: [{ imported: resolve(STATES) }],
     });
   await using cluster = await fakeCluster({ leader: { status } });
-  cluster.answer("--context=east get", "Unable to connect to the server");
+  cluster.answer("east GET", "Unable to connect to the server");
   await expectCommand("services --contexts east,west", 3, /^Next, see why: .* shop\/cart --context west$/m);
 });
 

@@ -20,6 +20,7 @@ import {
   wishes,
 } from "../../resolve/builders.ts";
 import { expectCommand } from "../common/expect-command.ts";
+import { Refusal } from "../common/fake-api.ts";
 import { fakeCluster } from "../common/fake-cluster.ts";
 
 const SILENT_WEST = { members: [member("west", { verdict: "unreachable" })] };
@@ -65,20 +66,20 @@ test("peers counts the states if a matrix would be too wide", async () => {
 
 test("status is critical if the daemon is scaled to 0 or cannot start, and advises to install only without a Deployment", async () => {
   await using cluster = await fakeCluster({});
-  cluster.answer("--raw=/api/v1/namespaces/causeway-system", { metadata: {}, items: [] });
+  cluster.answer("/pods labelSelector", { items: [] });
   await expectCommand("status", 3, /install Causeway/);
-  cluster.answer("get deployment causeway ", { spec: { replicas: 2 } });
+  cluster.answer("/deployments/causeway ", { spec: { replicas: 2 } });
   await expectCommand("status", 3, /has no pods yet/);
-  cluster.answer("get deployment causeway ", { spec: { replicas: 0 } });
+  cluster.answer("/deployments/causeway ", { spec: { replicas: 0 } });
   assert.doesNotMatch(await expectCommand("status", 2, /^✗ east: .*scaled to 0/), /install/);
   const podIn = (reason: string) => ({
     metadata: { name: "one" },
     spec: { containers: [{ name: "causeway", ports: [{ name: "gossip" }] }] },
     status: { phase: "Running", containerStatuses: [{ name: "causeway", state: { waiting: { reason } } }] },
   });
-  cluster.answer("labelSelector", { items: [podIn("CrashLoopBackOff")] });
+  cluster.answer("/pods labelSelector", { items: [podIn("CrashLoopBackOff")] });
   await expectCommand("status", 2, /No pod of the daemon can start \(one: CrashLoopBackOff\)/);
-  cluster.answer("labelSelector", { items: [podIn("ContainerCreating")] });
+  cluster.answer("/pods labelSelector", { items: [podIn("ContainerCreating")] });
   await expectCommand("status", 3, /ContainerCreating/);
 });
 
@@ -221,11 +222,11 @@ test("status says in one line, without a warning, that services without a policy
 
 test("status, check and services print the error of several contexts once, with each of their names", async () => {
   await using cluster = await fakeCluster({ leader: {} });
-  cluster.answer("--context=lab", "The login has expired");
+  cluster.answer(/^lab/, new Refusal(401));
   for (const name of ["status", "check --only cluster", "services"])
     await expectCommand(
       `${name} --contexts east,lab1,lab2,lab3,lab4`,
       3,
-      /\? lab1, lab2, lab3, lab4: kubectl: The login has expired$/m,
+      /\? lab1, lab2, lab3, lab4: The server .* log in again$/m,
     );
 });

@@ -31,7 +31,7 @@ test("install applies the Deployments last, and waits for the identity, the addr
     self: { region: "eu", location: "region eu" },
     dns: { zones: [], forwarding },
   });
-  east.refusals.set("get serviceimports", "The CRD does not exist yet");
+  east.refusals.set("/serviceimports", "The CRD does not exist yet");
   east.whileWaiting = [
     () =>
       east.put(OWN, {
@@ -208,29 +208,35 @@ test("install asks before a change of the network that can cut off imports", asy
   assert.deepEqual([east.questions, east.writes], [["Change the network?"], []]);
 });
 
+function startingWith(...conditions: readonly object[]): object {
+  return { spec: { replicas: 2 }, status: { conditions } };
+}
+
 test("install reports why pods do not start while it waits, as text", async () => {
   await using cluster = await fakeCluster({});
   const waiting = { reason: "ErrImagePull", message: "not found\n✓ forged" };
   const conditions = [{ type: "PodScheduled", message: "1 Insufficient cpu" }];
-  cluster.answer("labelSelector", { items: [{ ...podWith({}), status: { phase: "Pending", conditions } }] });
-  cluster.answer("name=causeway-certificate", { items: [podWith({ state: { waiting } }, "certificate")] });
-  cluster.answer("get deployment/causeway-certificate", {
-    items: [{ status: { conditions: [{ type: "ReplicaFailure", message: "exceeded quota" }] } }],
+  cluster.answer("/pods labelSelector", {
+    items: [{ ...podWith({}), status: { phase: "Pending", conditions } }],
   });
+  cluster.answer("name=causeway-certificate", { items: [podWith({ state: { waiting } }, "certificate")] });
+  cluster.answer(
+    "/deployments/causeway ",
+    startingWith({ type: "ReplicaFailure", message: "exceeded quota" }),
+  );
   const causes = [
     /^! one: ErrImagePull, not found.+forged$/m,
     /^! one: Pending, 1 Insufficient cpu$/m,
     /^! exceeded quota$/m,
   ];
   await expectCommand(`${INSTALL} --timeout=0`, 1, ...causes);
-  cluster.answer("rollout status", 'error: deployment "causeway" exceeded its progress deadline');
-  await expectCommand(`${INSTALL} --timeout=0`, 1, ...causes);
 });
 
 test("install reports a missing certificate only when the wait has failed", async () => {
   await using cluster = await fakeCluster({});
   const waiting = { reason: "ContainerCreating", message: 'secret "causeway-tls" not found' };
-  cluster.answer("labelSelector", { items: [podWith({ state: { waiting } })] });
+  cluster.answer("/pods labelSelector", { items: [podWith({ state: { waiting } })] });
+  cluster.answer("/deployments/causeway ", startingWith());
   const failure = /The daemon is not ready.*\n\s*! one: ContainerCreating, secret "causeway-tls" not found/;
   const progress = await expectCommand(`${INSTALL} --timeout=0`, 1, failure);
   assert.doesNotMatch(progress, /not found/);

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { readPolicyState } from "../../../src/cli/install/admission-policy.ts";
 import { readInstallation } from "../../../src/cli/install/installation.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
+import { FORBIDDEN, NOT_FOUND } from "../common/fake-api.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 test("readInstallation reads a custom kind only if its CRD exists", async (t) => {
@@ -57,10 +58,10 @@ test("readPolicyState distinguishes a missing policy, permission and kind from a
   assert.equal(await read(), "present");
   east.creatable = /policies$/;
   assert.equal(await read(), "forbidden");
-  east.refusals.set("get", 'it is forbidden: User "a" cannot get it');
+  east.refusals.set("GET", FORBIDDEN);
   assert.equal(await read(), "forbidden");
-  east.refusals.set("get", "the server doesn't have a resource type");
+  east.refusals.set("GET", NOT_FOUND);
   assert.equal(await read(), "unsupported");
-  east.refusals.set("get", "timeout");
+  east.refusals.set("GET", "timeout");
   await assert.rejects(read(), /timeout/);
 });

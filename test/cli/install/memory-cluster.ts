@@ -5,17 +5,19 @@ import tty from "node:tty";
 import { DaemonClient } from "../../../src/cli/common/daemon-client.ts";
 import { Session } from "../../../src/cli/common/session.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
-import { KubectlProxy } from "../../../src/cli/kubectl-proxy.ts";
+import { KubectlTransport } from "../../../src/cli/transport/kubectl-transport.ts";
 import type { ApiRequest } from "../../../src/kubernetes/client/client.ts";
 import type { ApiResponse } from "../../../src/kubernetes/client/response.ts";
 import { DaemonError } from "../../../src/model/errors.ts";
 import { CLI_COMMAND } from "../../../src/runtime/command-names.ts";
-import { METADATA_ONLY } from "../../../src/setup/object-api.ts";
+import { AS_METADATA, AS_TABLE } from "../../../src/setup/object-api.ts";
 import type { KubeObject } from "../../../src/setup/object-types.ts";
 import { fields, text } from "../../../src/text/json.ts";
 import { causeway } from "../../support/run-command.ts";
+import { NOT_FOUND, type Reply, requestLine, responseOf } from "../common/fake-api.ts";
 import { MemoryObjects } from "./memory-objects.ts";
 
+export const ROLLED_OUT = { replicas: 2, updatedReplicas: 2, availableReplicas: 2 };
 export const OF_HELM = { metadata: { annotations: { "meta.helm.sh/release-name": "mcs" } } };
 
 /**
@@ -27,11 +29,12 @@ export class MemoryCluster extends MemoryObjects {
   waits: string[] = [];
   /** The changes of the cluster while a command waits: one for each attempt. Without one, the wait times out. */
   whileWaiting: (() => void)[] = [];
-  /** Calls and requests that contain a key fail with its message. */
-  readonly refusals = new Map<string, string>();
+  /** The requests that contain a key get its reply. */
+  readonly refusals = new Map<string, Reply>();
   /** The kinds that the user may create, as `GROUP/RESOURCE`. */
   creatable = /^admissionregistration\.k8s\.io\/validatingadmissionpolic(ies|ybindings)$/;
-  rollout = 'deployment "causeway" successfully rolled out\n';
+  /** The status that `apply` gives a Deployment. */
+  rollout: object = ROLLED_OUT;
   /** The log of every pod. */
   log = "";
   /** The daemon's responses, by path and query. */
@@ -43,11 +46,10 @@ export class MemoryCluster extends MemoryObjects {
   constructor(t: TestContext) {
     super();
     const { mock } = t;
-    mock.method(Kubectl.prototype, "server", async () => "");
     mock.method(Kubectl.prototype, "run", async (args: readonly string[], input = "") =>
       this.#kubectl(args, input),
     );
-    mock.method(KubectlProxy.prototype, "request", async (request: ApiRequest) => this.#request(request));
+    mock.method(KubectlTransport.prototype, "request", async (request: ApiRequest) => this.#request(request));
     mock.method(DaemonClient.prototype, "status", async () => this.#respond("/status"));
     mock.method(DaemonClient.prototype, "get", async (path: string) => ({
       status: 200,
@@ -118,77 +120,41 @@ export class MemoryCluster extends MemoryObjects {
     return this.responses.get(path) ?? fail("The daemon does not answer");
   }
 
-  #refuse(call: string): void {
-    for (const [words, message] of this.refusals) if (call.includes(words)) fail(message);
-  }
-
-  #request({ method, path, query, body, accept }: ApiRequest): ApiResponse {
-    this.#refuse(`${method} ${path}`);
-    assert.match(path, /^\/api.*[^/]$/);
-    if (path.includes("/secrets/")) assert.equal(accept, METADATA_ONLY.accept, "keys stay in the cluster");
+  #request(request: ApiRequest): ApiResponse {
+    const { method, path, query, body, accept } = request;
+    for (const [words, reply] of this.refusals)
+      if (requestLine(request, "east").includes(words)) return responseOf(reply);
+    if (path === "/version") return responseOf({ minor: "34", gitVersion: "v1.34.3" });
+    if (path === "/apis/admissionregistration.k8s.io/v1")
+      return responseOf({ resources: [{ name: "validatingadmissionpolicybindings" }] });
+    if (path.endsWith("/selfsubjectaccessreviews")) {
+      const { group, resource } = fields(fields(fields(body).spec).resourceAttributes);
+      return responseOf({ status: { allowed: this.creatable.test(`${text(group)}/${text(resource)}`) } });
+    }
+    if (path.includes("/secrets"))
+      assert.ok(accept === AS_METADATA || accept === AS_TABLE, "keys stay in the cluster");
     if (method === "PATCH") this.patch(path, fields(body));
     if (method === "DELETE") this.delete(path, fields(body).propagationPolicy === "Foreground");
     const found = this.read(path, query?.labelSelector);
-    return { status: found === undefined ? 404 : 200, body: found };
+    if (found === undefined) return NOT_FOUND.response;
+    return { status: 200, body: accept === AS_TABLE ? tableOf(found) : structuredClone(found) };
   }
 
-  #kubectl(args: readonly string[], input: string): string {
-    const call = args.join(" ");
-    this.#refuse(call);
-    assert.ok(!args.includes(""), `kubectl refuses an empty argument: ${call}`);
-    const flags = new Map(args.map((arg) => [arg.split("=")[0]!, arg.slice(arg.indexOf("=") + 1)]));
-    const [verb, ...words] = args.filter((arg) => !arg.startsWith("-"));
-    switch (verb) {
-      case "get":
-        return flags.has("--raw") ? JSON.stringify(this.#raw(flags.get("--raw")!)) : this.#get(words, flags);
-      case "apply":
-        for (const object of JSON.parse(input).items) this.apply(object);
-        return "";
-      case "delete":
-        for (const object of this.#select(words, flags)) this.delete(this.pathOf(object));
-        return "";
-      case "logs":
-        return this.log;
-      case "create": {
-        const { group, resource } = JSON.parse(input).spec.resourceAttributes;
-        return String(this.creatable.test(`${group}/${resource}`));
-      }
-      default:
-        assert.match(call, /^rollout status deployment\/causeway --namespace=\S+ --watch=false$/);
-        return this.rollout;
-    }
+  #kubectl([verb]: readonly string[], input: string): string {
+    if (verb === "logs") return this.log;
+    assert.equal(verb, "apply");
+    for (const object of JSON.parse(input).items)
+      this.apply(object.kind === "Deployment" ? { ...object, status: this.rollout } : object);
+    return "";
   }
+}
 
-  #raw(url: string): object {
-    if (url === "/version") return { gitVersion: "v1.34.3" };
-    const [path = "", query] = url.split("?");
-    return (
-      this.read(path, new URLSearchParams(query).get("labelSelector") ?? "") ??
-      fail("Error from server (NotFound)")
-    );
-  }
-
-  #get(words: readonly string[], flags: ReadonlyMap<string, string>): string {
-    const items = this.#select(words, flags);
-    if (flags.get("--output") !== "json")
-      return items.map(({ metadata, type }) => `${metadata.name}   ${text(type)}\n`).join("");
-    const isSingle = words.length === 2 && !words[0]!.includes("/");
-    return JSON.stringify(isSingle ? items[0] : { items }) ?? "";
-  }
-
-  /** @param words `TYPE [NAME …]`, or `TYPE/NAME …` */
-  #select(words: readonly string[], flags: ReadonlyMap<string, string>): readonly KubeObject[] {
-    const [first = "", ...names] = words;
-    if (first.includes("/")) return words.flatMap((word) => this.#select(word.split("/"), flags));
-    const namespace = flags.has("--all-namespaces") ? undefined : (flags.get("--namespace") ?? "default");
-    const all =
-      this.list(first, namespace, flags.get("--selector")) ??
-      fail(`the server doesn't have a resource type "${first}"`);
-    const found = all.filter(({ metadata }) => names.length === 0 || names.includes(metadata.name));
-    return found.length < names.length && !flags.has("--ignore-not-found")
-      ? fail("Error from server (NotFound)")
-      : found;
-  }
+function tableOf(found: object): object {
+  const objects = ("items" in found ? found.items : [found]) as readonly KubeObject[];
+  return {
+    kind: "Table",
+    rows: objects.map(({ metadata, type }) => ({ cells: [metadata.name, text(type)] })),
+  };
 }
 
 /** Asserts all lines that are not empty, without their indentation. `…` stands for any text, and alone for any lines. */

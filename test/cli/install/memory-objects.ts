@@ -65,18 +65,13 @@ export class MemoryObjects {
   /** Returns an object or a list. */
   read(path: string, selector?: string): object | undefined {
     const [, namespace, type = ""] = /\/v1\w*(?:\/namespaces\/([^/]+))?\/(\w+)$/.exec(path) ?? [];
-    const items = this.list(type, namespace, selector);
+    const items = this.#list(type, namespace, selector);
     return items === undefined ? this.#at(path) : { items };
   }
 
-  /**
-   * @param type as for kubectl
-   * @returns undefined if the type is unknown
-   */
-  list(type: string, namespace?: string, selector = ""): readonly KubeObject[] | undefined {
-    const wanted = VERSIONS.keys().find((kind) =>
-      [kind.toLowerCase(), pluralOf(kind)].includes(type.split(".")[0]!),
-    );
+  /** @returns undefined if the type is unknown */
+  #list(type: string, namespace?: string, selector = ""): readonly KubeObject[] | undefined {
+    const wanted = VERSIONS.keys().find((kind) => pluralOf(kind) === type);
     if (wanted === undefined) return undefined;
     return [...this.objects.values()].filter(
       ({ kind, metadata }) =>

@@ -8,6 +8,7 @@ import type { ZoneForwarding } from "../../../src/model/network/zone-forwarding.
 import { NETWORK_POLICIES_FILE, readManifests } from "../../../src/setup/deploy-files.ts";
 import { facts } from "../../http/facts.ts";
 import { causeway } from "../../support/run-command.ts";
+import { FORBIDDEN } from "../common/fake-api.ts";
 import { podWith } from "../common/fake-cluster.ts";
 import { expectStep } from "./expect-step.ts";
 import { MemoryCluster, OF_HELM } from "./memory-cluster.ts";
@@ -58,15 +59,19 @@ test("install says once, while it waits, that a NetworkPolicy may keep the certi
   const east = new MemoryCluster(t);
   let nowMs = 0;
   t.mock.method(performance, "now", () => nowMs);
-  const { rollout } = east;
-  east.rollout = "Waiting for 2 pods...\n";
+
+  east.put("Deployment/causeway", { spec: { replicas: 2 } });
   east.put("NetworkPolicy/default-deny");
   putPod(east, "causeway-certificate", "certificate", true);
   east.log = '{"error":"no response","msg":"Kubernetes API does not answer"}\n{"msg":"cannot manage"}\n';
   const pass15Seconds = () => {
     nowMs += 15_000;
   };
-  east.whileWaiting = [pass15Seconds, pass15Seconds, () => void Object.assign(east, { rollout })];
+  east.whileWaiting = [
+    pass15Seconds,
+    pass15Seconds,
+    () => east.put("Deployment/causeway", { status: east.rollout }),
+  ];
   await expectStep(
     waitForDaemon,
     NO_API,
@@ -79,8 +84,8 @@ test("install says once, while it waits, that a NetworkPolicy may keep the certi
 
 test("install names NetworkPolicies for a daemon without a response from the API server, but not after HTTP 500", async (t) => {
   const east = new MemoryCluster(t);
-  east.rollout = "Waiting for 1 pod...\n";
-  east.refusals.set("networkpolicies", "Forbidden");
+  east.put("Deployment/causeway", { spec: { replicas: 2 } });
+
   putPod(east, "causeway", "causeway", false);
   setApiError(east, "connection refused");
   const end = ["✗ The daemon is not ready…", "…"];
@@ -157,3 +162,16 @@ for (const failure of [
       "kubectl --context east -n causeway-system describe service causeway-dns",
     ]);
   });
+
+test("check advises no apply, which would replace a narrower policy, if it cannot list the policies", async (t) => {
+  const east = new MemoryCluster(t);
+  putPod(east, "causeway", "causeway", true);
+  setApiError(east, "connection refused");
+  east.put("NetworkPolicy/causeway");
+  for (const reply of ["timeout", FORBIDDEN]) {
+    east.refusals.set("/networkpolicies", reply);
+    const { stdout, stderr } = await causeway("check", "--context=east", "--only=daemon");
+    assert.match(stdout, /repair: .* create -f -/);
+    assert.match(stderr, /list networkpolicies/);
+  }
+});

@@ -4,6 +4,7 @@ import type { DaemonClient } from "../../../src/cli/common/daemon-client.ts";
 import { readExpectedAddresses } from "../../../src/cli/install/published-identity.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
 import { STATUS_URLS_ANNOTATION } from "../../../src/demo/cli-annotations.ts";
+import { FORBIDDEN, NOT_FOUND } from "../common/fake-api.ts";
 import { NEW_CA, OLD_CA, secretWith } from "./authorities.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -23,9 +24,11 @@ test("identity waits for the daemon, prints its member, and warns if that has no
   });
   assert.deepEqual(east.waits, ["the daemon in east to publish its identity (20 s)"]);
   east.put(OWN, { status: { addresses: null } });
-  east.refusals.set("/secrets/", "forbidden");
+  east.refusals.set("/secrets/", FORBIDDEN);
   await east.json(
     "identity",
+    "- east: you may not read Secret …/causeway-ca, so …",
+    "- east: you may not read Secret …/causeway-tls, so …",
     "! The identity has no address…: causeway check --context east",
     ...FINGERPRINT,
   );
@@ -46,12 +49,12 @@ test("identity says why a cluster has none", async (t) => {
     spec: { containers },
   });
   await east.expect("identity", 2, "… publishes no CA…");
-  east.refusals.set("/pods", "forbidden");
-  await east.expect("identity", 2, "… publishes no CA…");
-  east.refusals.set("get clustersetmembers", "the server doesn't have a resource type");
+  east.refusals.set("/pods", FORBIDDEN);
+  await east.expect("identity", 2, "- east: you may not list pods …", "… publishes no CA…");
+  east.refusals.set("/clustersetmembers", NOT_FOUND);
   await east.expect("identity", 2, "No daemon runs …");
-  east.refusals.set("get clustersetmembers", "timeout");
-  await east.expect("identity", 1, "timeout");
+  east.refusals.set("/clustersetmembers", "timeout");
+  await east.expect("identity", 1, "Cannot list clustersetmembers: timeout");
 });
 
 for (const [key, changes, reason] of [

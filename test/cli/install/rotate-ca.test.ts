@@ -112,7 +112,7 @@ test("rotate-ca --finish needs every member to trust the new CA, or --yes", asyn
   await east.expect(`${finish} --yes`, 0, "Would annotate …=finish");
 
   let inWest: readonly object[] = [];
-  const west = { api: { list: async () => inWest } };
+  const west = { api: { listIfServed: async () => inWest } };
   t.mock.method(Session.prototype, "kubectl", (context: string) =>
     context === "w" ? west : new Kubectl(context),
   );

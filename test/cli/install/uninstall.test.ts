@@ -13,6 +13,7 @@ import {
   NAMESPACE,
   readManifests,
 } from "../../../src/setup/deploy-files.ts";
+import { Refusal } from "../common/fake-api.ts";
 import { startEmptyApi } from "./empty-api.ts";
 import { MemoryCluster, OF_HELM } from "./memory-cluster.ts";
 
@@ -163,7 +164,7 @@ test("uninstall undoes an interrupted first step, and keeps an earlier leave", a
     await east.expect("uninstall --yes", 1, STEPS[0]!, "The step was undone…", "stopped");
     assert.deepEqual(east.objects.get(OWN)?.spec, spec);
   }
-  east.refusals.set("PATCH", "denied");
+  east.refusals.set("PATCH", new Refusal(403, "denied"));
   await east.expect("uninstall --yes", 1, STEPS[0]!, "Causeway is partly removed…", "…");
 });
 
@@ -186,16 +187,17 @@ test("uninstall deletes no import while pods run, and says how to keep Causeway"
 test("uninstall only warns if it may not change DNS, save the pull secret or delete the policy", async (t) => {
   const east = installed(t);
   east.objects.delete("Service/causeway-gossip");
-  for (const words of ["/configmaps", "/validatingadmission"]) east.refusals.set(words, "denied");
+  for (const words of ["/configmaps", "/validatingadmission"])
+    east.refusals.set(words, new Refusal(403, "denied"));
   await east.expect(
     "uninstall --yes",
     0,
     "…",
-    "! Remove the block yourself. denied",
+    "! Remove the block yourself. … denied",
     "…",
-    "! A later install … pull secret: denied",
+    "! A later install … pull secret: … denied",
     "…",
-    "! The admission policy stays…: denied",
+    "! The admission policy stays… denied",
     "…",
   );
 });
@@ -203,14 +205,14 @@ test("uninstall only warns if it may not change DNS, save the pull secret or del
 test("uninstall finishes without a daemon, and reports the progress of many deletions", async (t) => {
   const east = new MemoryCluster(t);
   for (let at = 0; at < 1_010; at += 1) east.addImport(`s${at}`);
-  east.refusals.set("DELETE", "denied");
+  east.refusals.set("DELETE", new Refusal(403, "denied"));
   await east.expect(
     "uninstall --yes",
     1,
     "…",
     "Causeway is partly removed…",
     "causeway install --context east",
-    "denied",
+    "Cannot delete ServiceImport shop/s0: HTTP 403 denied",
   );
   east.refusals.clear();
   await east.expect(

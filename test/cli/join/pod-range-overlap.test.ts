@@ -6,41 +6,50 @@ import {
   type PlannedCluster,
   readPodNetwork,
 } from "../../../src/cli/join/pod-range-overlap.ts";
-import { DaemonError } from "../../../src/model/errors.ts";
+import { COPIED_NODE_ANNOTATION } from "../../../src/model/well-known-labels.ts";
 import { memberOf } from "../../../src/setup/members.ts";
+import { apiWith } from "../common/fake-api.ts";
 
-/** A cluster with one pod of the daemon. @param outputs what `kubectl get` prints for each other kind that exists */
-function read(address: string, outputs: Readonly<Record<string, string>>, settings = "{}") {
-  const pod = { spec: {}, status: { phase: "Running", podIPs: [{ ip: address }] } };
-  const all: typeof outputs = { pods: JSON.stringify({ items: [pod] }), ...outputs };
-  const run = async ([, kind = "", format = ""]: readonly string[]) => {
-    const output = all[/vcluster|ovn|azure/.exec(format)?.[0] ?? kind];
-    if (output === undefined) throw new DaemonError("API_REFUSED", "the server doesn't have a resource type");
-    return output;
-  };
-  return readPodNetwork({ run }, "causeway-system", parseDocument(settings, { schema: "failsafe" }));
+/** A cluster with one pod of the daemon. @param lists the objects of each other kind that exists */
+function read(address: string, lists: Readonly<Record<string, readonly object[]>>, settings = "{}") {
+  const pods = [{ status: { phase: "Running", podIPs: [{ ip: address }] } }];
+  const replies = Object.entries({ pods, ...lists }).map(([plural, items]) => [plural, { items }]);
+  return readPodNetwork(
+    apiWith(Object.fromEntries(replies)),
+    "causeway-system",
+    parseDocument(settings, { schema: "failsafe" }),
+  );
 }
 
-const NODES = { nodes: "10.244.0.0/24 fd00:244::/64 10.244.1.0/24" };
+const NODE = { spec: { podCIDRs: ["10.244.1.0/24"] } };
+const NODES = { nodes: [{ spec: { podCIDRs: ["10.244.0.0/24", "fd00:244::/64"] } }, NODE] };
 
 test("readPodNetwork takes only the ranges from which the pods have their addresses", async () => {
   assert.deepEqual((await read("10.244.1.5", NODES)).ranges, ["10.244.0.0/24", "10.244.1.0/24"]);
   assert.deepEqual((await read("172.16.0.5", NODES)).ranges, []);
-  const cilium = { ...NODES, "ciliumnodes.cilium.io": "10.0.0.0/24 10.0.1.0/24" };
+  const cilium = {
+    ...NODES,
+    ciliumnodes: [{ spec: { ipam: { podCIDRs: ["10.0.0.0/24", "10.0.1.0/24"] } } }],
+  };
   assert.deepEqual((await read("10.0.1.5", cilium)).ranges, ["10.0.0.0/24", "10.0.1.0/24"]);
   const pools = [{ spec: { cidr: "192.168.0.0/16" } }, { spec: { cidr: "10.2.0.0/16", disabled: true } }];
-  const calico = { ...NODES, "ippools.crd.projectcalico.org": JSON.stringify({ items: pools }) };
+  const calico = { ...NODES, ippools: pools };
   assert.deepEqual((await read("192.168.7.5", calico)).ranges, ["192.168.0.0/16"]);
 });
 
 test("readPodNetwork recognises OVN-Kubernetes and Azure CNI Overlay, whose Nodes have no podCIDRs", async () => {
   const ovn = '{"default":["10.128.0.0/23"],"blue":["10.9.0.0/24"]}\n\n{"default":"10.129.0.0/23"}\n{\n';
-  assert.deepEqual((await read("10.128.0.5", { ovn })).ranges, ["10.128.0.0/23", "10.129.0.0/23"]);
-  assert.equal((await read("10.244.0.5", { azure: "node/aks-1\n" })).isAzureOverlay, true);
+  const nodes = ovn
+    .split("\n")
+    .map((value) => ({ metadata: { annotations: { "k8s.ovn.org/node-subnets": value } } }));
+  const metadata = { labels: { "kubernetes.azure.com/podnetwork-type": "overlay" } };
+  assert.deepEqual((await read("10.128.0.5", { nodes })).ranges, ["10.128.0.0/23", "10.129.0.0/23"]);
+  assert.equal((await read("10.244.0.5", { nodes: [{ metadata }] })).isAzureOverlay, true);
 });
 
 test("readPodNetwork finds no ranges in a virtual cluster, whose nodes belong to its host", async () => {
-  assert.deepEqual((await read("10.244.1.5", { ...NODES, vcluster: "kubernetes.io/hostname" })).ranges, []);
+  const metadata = { annotations: { [COPIED_NODE_ANNOTATION]: "kubernetes.io/hostname" } };
+  assert.deepEqual((await read("10.244.1.5", { nodes: [{ ...NODE, metadata }] })).ranges, []);
 });
 
 test("readPodNetwork prefers the settings of the daemon", async () => {

@@ -1,22 +1,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkTranslations, parseTranslateFlags } from "../../../src/cli/join/translate-flag.ts";
-import { memberOf } from "../../../src/setup/members.ts";
+import { MEMBERS, memberOf } from "../../../src/setup/members.ts";
+import type { Reply } from "../common/fake-api.ts";
+import { apiWith } from "../common/fake-api.ts";
 
-const OUTPUTS = { crd: '{"translatedRanges":{}}', servicecidrs: "10.43.0.0/16", nodes: "192.168.0.7 node-1" };
+const REPLIES = {
+  [MEMBERS]: { spec: { translatedRanges: {} } },
+  servicecidrs: { items: [{ spec: { cidrs: ["10.43.0.0/16"] } }] },
+  nodes: { items: [{ status: { addresses: [{ address: "192.168.0.7" }, { address: "node-1" }] } }] },
+};
 const POD_RANGES = { east: "10.42.0.0/24", west: "10.42.0.0/24", north: "10.30.0.0/24" };
 
-/** Checks the flags for three clusters. @param outputs what `kubectl get` prints for each kind */
-function check(
-  values: readonly string[],
-  outputs: Readonly<Record<string, string>> = OUTPUTS,
-): Promise<void> {
+/** Checks the flags for three clusters. */
+function check(values: readonly string[], replies: Readonly<Record<string, Reply>> = {}): Promise<void> {
   const flags = parseTranslateFlags(values);
   const members = Array.from(flags, ([cluster, translatedRanges]) => ({
     ...memberOf({ cluster, addresses: [], trustBundle: "" }),
     spec: { translatedRanges },
   }));
-  const kubectl = { run: async ([, kind = ""]: readonly string[]) => outputs[kind] ?? "" };
   return checkTranslations(
     flags,
     Object.entries(POD_RANGES).map(([id, range]) => ({
@@ -25,7 +27,7 @@ function check(
       network: "",
       ranges: [range],
       members,
-      kubectl,
+      api: apiWith({ ...REPLIES, ...replies }),
     })),
   );
 }
@@ -97,7 +99,7 @@ test("checkTranslations refuses a range that a cluster already uses, and names i
 test("checkTranslations refuses an unknown cluster, and a CRD that would drop the field", async () => {
   await assert.rejects(check(["est:none"]), /one of the cluster ids east, west, north: got "est"/);
   await assert.rejects(
-    check(["east:10.42.0.0/16=10.201.0.0/16"], { crd: '{"grants":{}}' }),
+    check(["east:10.42.0.0/16=10.201.0.0/16"], { [MEMBERS]: { spec: { grants: {} } } }),
     /0\.4\.0 or newer in context "west"/,
   );
 });

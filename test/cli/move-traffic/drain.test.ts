@@ -40,7 +40,7 @@ test("drain --max-load changes nothing above the limit, also with --force, or if
       );
     await expectCommand("drain east --max-load 12 --dry-run", 0, /^! east: Without east/);
     await expectCommand("drain east --max-load 0x10", 3, /--max-load must be a factor/);
-    assert.doesNotMatch(cluster.calls(), /patch/);
+    assert.doesNotMatch(cluster.calls(), /PATCH/);
   }
   await using _ = await fakeCluster({ leader: leaderWith() });
   await expectCommand("drain east --max-load 3", 1, /cannot be checked/);
@@ -55,27 +55,27 @@ test("undrain warns of the load, and changes nothing only with --dry-run or abov
   await using cluster = await fakeCluster({
     leader: leaderWith({ podsBefore: 30, podsAfter: 2, factor: 15 }),
   });
-  cluster.answer("get clustersetmembers.causeway.dev west", { metadata: {}, spec: { drain: {} } });
+  cluster.answer("/clustersetmembers/west", { metadata: {}, spec: { drain: {} } });
   const warning = /^! shop\/cart: 30 pods -> 2, 15 times.*\nScale up the pods in west/m;
   await expectCommand("undrain west --dry-run", 0, /With west back in use/, warning, /this is a dry run/);
   await expectCommand("undrain west --max-load 3", 1, warning, /would exceed --max-load 3/);
-  assert.doesNotMatch(cluster.calls(), /patch/);
+  assert.doesNotMatch(cluster.calls(), /PATCH/);
   await expectCommand("undrain west", 3, warning, /Removed the drain/, /too old to confirm/);
 });
 
 test("undrain ends a drain while the daemon is down, unless it must check the load", async () => {
   await using cluster = await fakeCluster({ leader: undefined });
-  cluster.answer("get clustersetmembers.causeway.dev west", { metadata: {}, spec: { drain: {} } });
+  cluster.answer("/clustersetmembers/west", { metadata: {}, spec: { drain: {} } });
   await expectCommand("undrain west --max-load 3", 1, /cannot be checked/);
-  assert.doesNotMatch(cluster.calls(), /patch/);
+  assert.doesNotMatch(cluster.calls(), /PATCH/);
   await expectCommand("undrain west", 3, /Removed the drain/);
 });
 
 test("undrain prints its contexts in order, although the first takes longer", async () => {
   await using cluster = await fakeCluster({ leader: leaderWith() });
-  const request = "get clustersetmembers.causeway.dev west";
+  const request = "/clustersetmembers/west";
   cluster.answer(request, { metadata: {}, spec: {} });
-  cluster.answer(`--context=west ${request}`, { metadata: {}, spec: { drain: {} } });
+  cluster.answer(new RegExp(`^west .*${request}`), { metadata: {}, spec: { drain: {} } });
   await expectCommand(
     "undrain west --contexts west,east",
     3,
@@ -91,8 +91,8 @@ test("drain --service refuses mistakes, and names a member that is too old to fo
   await expectCommand("drain east --service shop/cart --local", 3, /--local cannot be used/, /weight 0/);
   await expectCommand("drain west --service shop/cart", 3, /give the context of west/, /give west weight 0/);
   await expectCommand("drain east --service shop/cart", 3, /has no ServiceExport shop\/cart/);
-  assert.doesNotMatch(cluster.calls(), /annotate|patch/);
-  cluster.answer("get serviceexports", { metadata: {} });
+  assert.doesNotMatch(cluster.calls(), /PATCH/);
+  cluster.answer("/serviceexports", { metadata: {} });
   await expectCommand(
     "drain east --service shop/cart --for 2h --reason move",
     1,
@@ -100,7 +100,7 @@ test("drain --service refuses mistakes, and names a member that is too old to fo
   );
   assert.match(
     cluster.calls(),
-    /cart --namespace=shop causeway.dev\/drain=2026-11-24T05:00:00.000Z; move --field-manager=causeway-cli/,
+    /shop\/serviceexports\/cart fieldManager=causeway-cli .*"causeway.dev\/drain":"2026-11-24T05:00:00.000Z; move"/,
   );
 });
 
@@ -120,9 +120,9 @@ test("in drain and undrain, -n is the namespace of the service only beside a bar
 test("undrain names the members that it did not ask, although a context fails", async () => {
   const members = [member("north")];
   await using cluster = await fakeCluster({ leader: { status: () => facts({ members }) } });
-  const request = "get clustersetmembers.causeway.dev west";
+  const request = "/clustersetmembers/west";
   cluster.answer(request, { metadata: {}, spec: {} });
-  cluster.answer(`--context=west ${request}`, "connection refused");
+  cluster.answer(new RegExp(`^west .*${request}`), "connection refused");
   await expectCommand(
     "undrain west --contexts east,west",
     3,

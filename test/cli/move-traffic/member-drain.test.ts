@@ -11,7 +11,7 @@ test("drain fails while a refused write leaves the drained pods in use", async (
     imports: [{ imported: imported("shop/cart"), drainedInUse: [WEST], refusal: "A webhook denies it" }],
   });
   await using cluster = await fakeCluster({ leader: { status: () => status } });
-  cluster.answer("get clustersetmembers.causeway.dev west", { metadata: {}, spec: {} });
+  cluster.answer("/clustersetmembers/west", { metadata: {}, spec: {} });
   await expectCommand(
     "drain west --local",
     1,

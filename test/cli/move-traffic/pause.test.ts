@@ -6,13 +6,13 @@ import { facts } from "../../http/facts.ts";
 import { expectCommand } from "../common/expect-command.ts";
 import { fakeCluster } from "../common/fake-cluster.ts";
 
-const READ_MEMBER = "get clustersetmembers.causeway.dev east";
+const READ_MEMBER = "/clustersetmembers/east";
 
 test("pause during a pause waits until the daemon reports the new end", async () => {
   const [oldEnd, newEnd] = ["2026-11-24T03:10:00.000Z", "2026-11-24T05:00:00.000Z"];
   let readsAfterWrite = 0;
   const status = () => {
-    if (cluster.calls().includes("patch")) readsAfterWrite += 1;
+    if (cluster.calls().includes("PATCH")) readsAfterWrite += 1;
     const pause = { endsAtMs: Date.parse(readsAfterWrite > 1 ? newEnd : oldEnd), reason: "" };
     return facts({ self: { ...facts().self, pause } });
   };
@@ -34,7 +34,7 @@ test("resume removes the pause although the daemon is too old to know it", async
   t.mock.method(DaemonClient.prototype, "status", async () => ({ ...status, self }));
   await expectCommand("pause", 3, /too old/);
   await expectCommand("resume --dry-run", 0, /the checks are not paused/);
-  assert.doesNotMatch(cluster.calls(), /patch/);
+  assert.doesNotMatch(cluster.calls(), /PATCH/);
   await expectCommand("resume", 0, /the checks are not paused/);
-  assert.match(cluster.calls(), /patch .*"pause":null/);
+  assert.match(cluster.calls(), /PATCH .*"pause":null/);
 });

@@ -6,9 +6,8 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { test } from "node:test";
-import { Kubectl, readApi } from "../../../src/cli/kubectl.ts";
-import { SERVICES } from "../../../src/kubernetes/objects/resources.ts";
-import { METADATA_ONLY } from "../../../src/setup/object-api.ts";
+import { Kubectl } from "../../../src/cli/kubectl.ts";
+import { AS_METADATA } from "../../../src/setup/object-api.ts";
 import { findKubectl } from "../kubectl.ts";
 
 process.env.PATH = `${dirname(await findKubectl())}:${process.env.PATH}`;
@@ -41,8 +40,11 @@ test("Kubectl.api repeats a request that the server throttles, and requests only
       .writeHead([1, 2].includes(requests.length) ? 429 : 200, { "retry-after": "0" })
       .end('{"kind":"Secret"}');
   });
-  assert.deepEqual(await api.get("/api/v1/secret", METADATA_ONLY), { kind: "Secret" });
-  assert.deepEqual(requests, Array(3).fill(`/clusters/east/api/v1/secret ${METADATA_ONLY.accept}`));
+  assert.deepEqual(await api.getSecretMetadata("ca", "shop"), { kind: "Secret" });
+  assert.deepEqual(
+    requests,
+    Array(3).fill(`/clusters/east/api/v1/namespaces/shop/secrets/ca ${AS_METADATA}`),
+  );
 });
 
 test("Kubectl.api reads all pages of a list", async () => {
@@ -51,20 +53,20 @@ test("Kubectl.api reads all pages of a list", async () => {
     const isLast = url.includes("continue=next");
     response.end(JSON.stringify({ metadata: isLast ? {} : { continue: "next" }, items: [{ isLast }] }));
   });
-  assert.deepEqual(await api.list(SERVICES), [{ isLast: false }, { isLast: true }]);
+  assert.deepEqual(await api.list("Service", {}, ({ isLast }) => isLast), [false, true]);
 });
 
-test("readApi keeps the path of the server's URL", async () => {
+test("Kubectl.api keeps the path of the server's URL", async () => {
   await using parts = new AsyncDisposableStack();
   const kubectl = await openKubectl(parts, ({ url }, response) => response.end(JSON.stringify({ url })));
-  assert.deepEqual(await readApi(kubectl, "/api/v1/pods"), { url: "/clusters/east/api/v1/pods" });
+  assert.deepEqual(await kubectl.api.get("Node", "a"), { url: "/clusters/east/api/v1/nodes/a" });
 });
 
-test("readApi accepts a server without a scheme, as kubectl does", async () => {
+test("Kubectl.api accepts a server without a scheme, as kubectl does", async () => {
   await using parts = new AsyncDisposableStack();
   const echo: RequestListener = ({ url }, response) => response.end(JSON.stringify({ url }));
   const kubectl = await openKubectl(parts, echo, (port) => `localhost:${port}`);
-  assert.deepEqual(await readApi(kubectl, "/api/v1/pods"), { url: "/api/v1/pods" });
+  assert.deepEqual(await kubectl.api.get("Node", "a"), { url: "/api/v1/nodes/a" });
 });
 
 test("Kubectl.api leaves no folder if it is disposed of during a request", async () => {
@@ -76,7 +78,7 @@ test("Kubectl.api leaves no folder if it is disposed of during a request", async
   const folder = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-temporary-`)).path;
   parts.adopt(tmpdir(), (TMPDIR) => void Object.assign(process.env, { TMPDIR }));
   process.env.TMPDIR = folder;
-  const failed = assert.rejects(api.get("/api/v1/pods"));
+  const failed = assert.rejects(api.list("Pod"));
   await received.promise;
   await api[Symbol.asyncDispose]();
   await failed;

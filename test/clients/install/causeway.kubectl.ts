@@ -10,13 +10,6 @@ import { Kubectl } from "../../../src/cli/kubectl.ts";
 import { CA_OVERLAP_MS } from "../../../src/controllers/certificate/certificate-controller.ts";
 import { seedExample } from "../../../src/demo/seed.ts";
 import { timestamp } from "../../../src/kubernetes/objects/conditions.ts";
-import {
-  CLUSTERSET_MEMBERS,
-  CRDS,
-  ENDPOINT_SLICES,
-  SERVICE_IMPORTS,
-  SERVICES,
-} from "../../../src/kubernetes/objects/resources.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
 import { fingerprints } from "../../../src/setup/ca-fingerprints.ts";
 import type { Member } from "../../../src/setup/members.ts";
@@ -45,7 +38,8 @@ async function assertWestFollowsEast(): Promise<void> {
   await east.api.patch(ORDERS_EXPORT, { spec: { exportedLabels: { change } } });
   await eventually(
     "west has the change",
-    async () => (await west.api.list(SERVICE_IMPORTS, `change=${change}`)).length === 1,
+    async () =>
+      (await west.api.objects.list("ServiceImport", { labelSelector: `change=${change}` })).length === 1,
   );
 }
 
@@ -53,7 +47,7 @@ test("install --dry-run prints the manifests and changes nothing", async () => {
   const printed = await ok(`install --context=east ${IMAGE} --dry-run`);
   assert.match(printed, /image: registry\.example\/causeway:1/);
   assert.doesNotMatch(printed, /CLUSTER_ID|REGISTRY|kind: Secret/);
-  assert.deepEqual(await east.api.list(CRDS), []);
+  assert.deepEqual(await east.api.objects.list("CustomResourceDefinition"), []);
   await refused(JOIN, /run causeway install there first/);
 });
 
@@ -135,7 +129,7 @@ test("threat: a member exports nothing into a namespace that is not granted", as
     /west accepts east, for these namespaces: team-\*\n✓ connected/,
   );
   await westReports("NamespaceNotGranted");
-  assert.deepEqual(await west.api.list(SERVICE_IMPORTS), []);
+  assert.deepEqual(await west.api.objects.list("ServiceImport"), []);
   assert.equal(await west.resolves("orders.shop"), false);
   await ok(`${JOIN} --namespaces=shop`);
   await eventually("west resolves the service", () => west.resolves("orders.shop"));
@@ -143,8 +137,8 @@ test("threat: a member exports nothing into a namespace that is not granted", as
 
 test("a repeated join and a ClusterSetMember that is applied again change nothing", async () => {
   const read = async () => [
-    (await west.api.list(CLUSTERSET_MEMBERS)).map(({ spec }) => spec),
-    (await west.api.list(SERVICES)).map(({ spec }) => spec),
+    (await west.api.objects.list("ClusterSetMember")).map(({ spec }) => spec),
+    (await west.api.objects.list("Service")).map(({ spec }) => spec),
   ];
   const before = await read();
   assert.match(await ok(JOIN), /for these namespaces: shop/);
@@ -270,16 +264,21 @@ test("threat: a certificate for east from the CA of west is refused", async () =
 test("uninstall withdraws the exports, leaves nothing that routes, and can be repeated", async () => {
   await refused("uninstall --context=east", /--yes/);
   assert.match(await ok("uninstall --context=east --dry-run"), /^1\. Leave the clusterset/m);
-  assert.equal((await east.api.list(SERVICE_IMPORTS)).length, 1);
+  assert.equal((await east.api.objects.list("ServiceImport")).length, 1);
   assert.doesNotMatch(await ok("uninstall --context=east --yes --drain=0"), /^! (?!Clients)/m);
   await eventually("east has left", async () => (await west.member("east"))?.status?.verdict === "left");
   await eventually("the name is gone", async () => !(await west.resolves("orders.shop")));
   assert.deepEqual(
-    (await east.api.list(SERVICES)).map(({ metadata }) => metadata.name),
+    (await east.api.objects.list("Service")).map(({ metadata }) => metadata.name),
     ["kubernetes", "orders"],
   );
-  assert.deepEqual(await east.api.list(SERVICE_IMPORTS), []);
-  assert.deepEqual(await east.api.list(ENDPOINT_SLICES, "multicluster.kubernetes.io/service-name"), []);
+  assert.deepEqual(await east.api.objects.list("ServiceImport"), []);
+  assert.deepEqual(
+    await east.api.objects.list("EndpointSlice", {
+      labelSelector: "multicluster.kubernetes.io/service-name",
+    }),
+    [],
+  );
   assert.equal((await east.api.get<ConfigMap>(COREDNS))?.data?.Corefile, COREFILE);
   const left = await (await Kubectl.open("east")).run(
     ["get", "--filename=-", "--ignore-not-found", "--output=name"],
@@ -298,7 +297,10 @@ test("uninstall --crds keeps the CRDs that other projects share", async () => {
   await west.api.delete(DEPLOYMENT);
   await eventually("the daemon has ended", async () => (await west.api.get(DEPLOYMENT)) === undefined);
   await ok("uninstall --context=west --yes --crds");
-  await eventually("three CRDs are left", async () => (await west.api.list(CRDS)).length === 3);
+  await eventually(
+    "three CRDs are left",
+    async () => (await west.api.objects.list("CustomResourceDefinition")).length === 3,
+  );
   await ok("uninstall --context=west --yes --crds");
 });
 

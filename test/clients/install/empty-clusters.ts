@@ -23,9 +23,9 @@ import { parseClusterId } from "../../../src/model/names.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { NAMESPACE } from "../../../src/setup/deploy-files.ts";
 import type { Member } from "../../../src/setup/members.ts";
-import type { ObjectApi } from "../../../src/setup/object-api.ts";
 import type { ConfigMap } from "../../../src/setup/object-types.ts";
 import { readSecret, startEmptyApi } from "../../cli/install/empty-api.ts";
+import type { PathApi } from "../../cli/install/path-api.ts";
 import { silentLog } from "../../support/silent-log.ts";
 import { findKubectl } from "../kubectl.ts";
 
@@ -42,7 +42,7 @@ export const MEMBERS = "/apis/causeway.dev/v1alpha1/clustersetmembers";
 export class EmptyCluster implements AsyncDisposable {
   readonly id: string;
   readonly server: ApiServer;
-  readonly api: ObjectApi;
+  readonly api: PathApi;
   /** The daemon listens at its default ports on a loopback address that no other test uses. */
   readonly host: string;
   /** The clock of the certificate controller is ahead by this time. */
@@ -63,7 +63,7 @@ export class EmptyCluster implements AsyncDisposable {
     id: string,
     host: string,
     folder: string,
-    { server, api }: { server: ApiServer; api: ObjectApi },
+    { server, api }: { server: ApiServer; api: PathApi },
   ) {
     this.id = id;
     this.host = host;
@@ -137,7 +137,7 @@ export class EmptyCluster implements AsyncDisposable {
       clusterset: "default",
       cluster: parseClusterId((await this.#readSettings()).clusterId ?? this.id),
     };
-    await new CertificateController({ ...names, api: this.api, clock, log: silentLog }).reconcile();
+    await new CertificateController({ ...names, api: this.api.objects, clock, log: silentLog }).reconcile();
   }
 
   async #runDaemon(): Promise<void> {

@@ -7,9 +7,9 @@ import { after, test } from "node:test";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL } from "../../../src/model/well-known-labels.ts";
 import { NAMESPACE, readManifests } from "../../../src/setup/deploy-files.ts";
-import type { ObjectApi } from "../../../src/setup/object-api.ts";
 import { expectCommand } from "../../cli/common/expect-command.ts";
 import { startEmptyApi } from "../../cli/install/empty-api.ts";
+import type { PathApi } from "../../cli/install/path-api.ts";
 import { eventually } from "../../support/eventually.ts";
 import { KUBERC_HOME } from "../../support/kuberc.ts";
 import { ShellCommand } from "../../support/shell.ts";
@@ -37,7 +37,7 @@ writeFileSync(
 delete process.env.KUBECONFIG;
 Object.assign(process.env, { HOME: `${folder}/home`, PATH: `${folder}/bin:${process.env.PATH}` });
 
-function createImport(api: ObjectApi): Promise<void> {
+function createImport(api: PathApi): Promise<void> {
   const metadata = { name: "derived", labels: { [MANAGED_BY_LABEL]: MANAGED_BY } };
   return api.save(IMPORTED, { apiVersion: "v1", kind: "Service", metadata, spec: { ports: [{ port: 80 }] } });
 }

@@ -121,11 +121,11 @@ test("on EKS, the printed step changes a self-managed Corefile, and uninstall re
   await expectCommand(`${step} --only=dns --yes --fail-on=critical`, 0, /EKS may revert the change if/);
   const Corefile = await readCorefile();
   assert.match(Corefile, /clusterset.local/);
-  assert.deepEqual(await removeForwarding(east.api, "causeway-system"), []);
+  assert.deepEqual(await removeForwarding(east.api.objects, "causeway-system"), []);
   assert.equal(await readCorefile(), COREFILE);
 
   await east.api.patch(`${COREDNS}?fieldManager=eks`, { data: { Corefile } });
-  assert.match((await removeForwarding(east.api, "causeway-system")).join(), /they stay/);
+  assert.match((await removeForwarding(east.api.objects, "causeway-system")).join(), /they stay/);
   assert.equal(await readCorefile(), Corefile);
   await east.api.patch(COREDNS, { data: { Corefile: COREFILE } });
 });

@@ -118,7 +118,7 @@ test("status counts each cluster once, and suggests a join that works with a com
 });
 
 test("a context that the user has named reports its expired login", async () => {
-  await expectCommand("status --contexts old/prod-eu,prod-eu", 3, /old\/prod-eu: .*must be logged in/);
+  await expectCommand("status --contexts old/prod-eu,prod-eu", 3, /old\/prod-eu: .*log in again/);
 });
 
 test("a service without a namespace needs -n if the contexts of its cluster have different ones", async () => {

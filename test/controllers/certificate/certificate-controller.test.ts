@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { type TestContext, test } from "node:test";
 import {
@@ -12,13 +12,13 @@ import {
   CA_SECRET,
   hasOtherIssuer,
   type SecretRequest,
-  secretPath,
   TLS_SECRET,
 } from "../../../src/controllers/certificate/secrets.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
 import { fingerprints } from "../../../src/setup/ca-fingerprints.ts";
 import { NAMESPACE } from "../../../src/setup/deploy-files.ts";
 import { readSecret, startEmptyApi } from "../../cli/install/empty-api.ts";
+import { secretPath } from "../../cli/install/path-api.ts";
 import { RELEASES } from "../../released/released.ts";
 import { extractRelease, importReleased, whyNoRelease } from "../../released/source.ts";
 import { silentLog } from "../../support/silent-log.ts";
@@ -42,7 +42,13 @@ async function setUp(t: TestContext, { hasNamespace = true } = {}) {
     });
   if (hasNamespace) await createNamespace();
   const clock = new VirtualClock();
-  const options = { api, clock, log: silentLog, namespace: NAMESPACE, trustDomain: "causeway.dev" };
+  const options = {
+    api: api.objects,
+    clock,
+    log: silentLog,
+    namespace: NAMESPACE,
+    trustDomain: "causeway.dev",
+  };
   const controller = (id = "east", clusterset = "default") =>
     new CertificateController({ ...options, clusterset, cluster: parseClusterId(id) });
   const read = async () => {
@@ -70,7 +76,7 @@ test("CertificateController writes nothing for 60 days, then renews the certific
   const { api, clock, reconcile } = await setUp(t);
   const first = await reconcile();
   assert.equal(first.uri, "URI:spiffe://causeway.dev/clusterset/default/cluster/east");
-  const save = t.mock.method(api, "save");
+  const save = t.mock.method(api.objects, "save");
   await clock.advance(60 * DAY_MS - 1);
   await reconcile();
   assert.equal(save.mock.callCount(), 0);
@@ -143,7 +149,7 @@ test("CertificateController reports a lost CA to the daemon, also while a renewa
 test("CertificateController changes nothing for another cluster, a damaged CA or another issuer", async (t) => {
   const { api, controller, reconcile } = await setUp(t);
   const { key = "" } = await reconcile();
-  const save = t.mock.method(api, "save");
+  const save = t.mock.method(api.objects, "save");
   const { signal } = new AbortController();
   await assert.rejects(controller("west").run(signal), /belongs to cluster "east", not to "west"/);
   await api.patch(secretPath(CA_SECRET, NAMESPACE), { data: { "ca.key": btoa(key) } });
@@ -191,6 +197,8 @@ for (const release of RELEASES.slice(1))
     );
     const old = new released.CertificateController({
       ...options,
+      // Up to 0.9.0, the controller names objects by their paths.
+      api: existsSync(`${folder}/src/setup/kinds.ts`) ? api.objects : (api as never),
       clusterset: "default",
       cluster: parseClusterId("east"),
     });
@@ -200,7 +208,7 @@ for (const release of RELEASES.slice(1))
     });
     await old.reconcile();
     const stored = await read();
-    const save = t.mock.method(api, "save");
+    const save = t.mock.method(api.objects, "save");
     assert.deepEqual(await reconcile(), stored);
     assert.equal(save.mock.callCount(), 0);
     assert.deepEqual((await reconcile("finish")).authorities, stored.authorities.toReversed());

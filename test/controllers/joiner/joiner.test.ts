@@ -6,7 +6,6 @@ import { createAuthority } from "../../../src/certificates/authority.ts";
 import { Joiner } from "../../../src/controllers/joiner/joiner.ts";
 import { ManagementCluster } from "../../../src/controllers/joiner/management-cluster.ts";
 import { seedCrds } from "../../../src/demo/seed.ts";
-import { CLUSTER_PROPERTIES, EVENTS } from "../../../src/kubernetes/objects/resources.ts";
 import type { Member } from "../../../src/setup/members.ts";
 import { startEmptyApi } from "../../cli/install/empty-api.ts";
 import { schemalessCrd } from "../../support/manifests.ts";
@@ -47,7 +46,7 @@ describe("Joiner.reconcile", () => {
 
   const westInEast = async () => (await east.api.get<Member>(`${MEMBERS}/west`))?.spec;
   const countEvents = async (pattern: RegExp) =>
-    (await east.api.list(EVENTS)).filter(({ message }) => pattern.test(String(message))).length;
+    (await east.api.objects.list("Event")).filter(({ message }) => pattern.test(String(message))).length;
   const change = async (path: string, patch: object) => {
     await east.api.patch(path, patch);
     await joiner.reconcile();
@@ -77,7 +76,7 @@ describe("Joiner.reconcile", () => {
     const folder = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-joiner-`)).path;
     [east, west] = [await startEmptyApi("east", folder, parts), await startEmptyApi("west", folder, parts)];
     const options = { selector: "set=a", namespaces: ["shop"], isPodCidrsOnly: true, withDns: false };
-    joiner = new Joiner(new ManagementCluster(east.api, "default", clock, silentLog), clock, options);
+    joiner = new Joiner(new ManagementCluster(east.api.objects, "default", clock, silentLog), clock, options);
   });
   after(() => parts.disposeAsync());
 
@@ -93,7 +92,7 @@ describe("Joiner.reconcile", () => {
     assert.equal(await countEvents(/to install Causeway/), 2);
     for (const { server } of [east, west]) seedCrds(server.storage);
     await joiner.reconcile();
-    assert.deepEqual((await west.api.list(CLUSTER_PROPERTIES))[0]?.spec, { value: "west" });
+    assert.deepEqual((await west.api.objects.list("ClusterProperty"))[0]?.spec, { value: "west" });
   });
 
   test("refuses to replace a member of the same name that it did not create", async () => {

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SLICE_MANAGED_BY, SLICE_MANAGED_BY_LABEL } from "../../../src/model/well-known-labels.ts";
 import { likelyCauses, NOTHING_TO_DO, stepsOf } from "../../../src/setup/cluster-dns/dns-plan.ts";
-import { ignoreForbidden } from "../../../src/setup/cluster-dns/find-servers.ts";
 import { applyDnsPlan } from "../../../src/setup/cluster-dns/forwarding.ts";
 import { removeForwarding } from "../../../src/setup/cluster-dns/remove-forwarding.ts";
 import { NAMESPACE } from "../../../src/setup/deploy-files.ts";
@@ -367,9 +366,10 @@ test("applyDnsPlan turns a denied write into a step with its cause, and fails fo
   await assert.rejects(applyDnsPlan(refusingApi(409, "changed"), plan), /HTTP 409/);
 });
 
-test("ignoreForbidden goes by the status of a response, not by its text", async () => {
-  assert.equal(await refusingApi(403, "no").get("/api").catch(ignoreForbidden), undefined);
-  await assert.rejects(refusingApi(500, "the webhook got HTTP 403").get("/api").catch(ignoreForbidden));
+test("unlessForbidden goes by the status of a response, not by its text", async () => {
+  const read = (api: ObjectApi) => api.unlessForbidden(api.list("Service"), "it is skipped");
+  assert.equal(await read(refusingApi(403, "no")), undefined);
+  await assert.rejects(read(refusingApi(500, "the webhook got HTTP 403")));
 });
 
 test("planClusterDns prints the override for the LocalDNS of AKS, also after the forwarding is in place", async () => {

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { parseAllDocuments } from "yaml";
-import { fields, type JsonObject, omit } from "../text/json.ts";
+import { fields, type JsonObject, omit } from "../../text/json.ts";
 
 /** What one process of kubectl needs to ignore the defaults. Dispose of it when the process has ended. */
 export interface KubercOverride extends Disposable {

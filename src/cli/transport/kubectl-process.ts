@@ -1,14 +1,14 @@
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { DaemonError } from "../model/errors.ts";
+import { type ChildProcess, spawn } from "node:child_process";
+import { DaemonError } from "../../model/errors.ts";
+import { ApiError } from "../../setup/api-error.ts";
+import { hasTerminal, printPrompt } from "../output.ts";
 import { hideKubercDefaults, type KubercOverride } from "./kuberc.ts";
-import { hasTerminal, printPrompt } from "./output.ts";
+import { endWithThisProcess, killTree } from "./process-tree.ts";
 
 export interface ProcessOptions {
   /** Whether kubectl reads from the user's terminal, so that a login plugin can ask for a code. */
   readonly readsTerminal: boolean;
   readonly input?: string | undefined;
-  /** Called when a login waits for the user, which no time limit should end. */
-  readonly onPrompt?: () => void;
 }
 
 const MAX_OUTPUT_LENGTH = 64 * 1024 * 1024;
@@ -18,18 +18,29 @@ const PROMPT_AFTER_MS = 700;
 /** Lines that kubectl itself writes to standard error while it keeps running, among them those in the format of klog. */
 const LOG_LINES = /^([IWEF]\d{4} |Warning: |Error from server|error: ).*\n?/gm;
 
+let terminalQueue: Promise<unknown> = Promise.resolve();
+
+export class TimeoutError extends ApiError {
+  constructor(command: string, timeoutMs: number) {
+    super("noAnswer", `${command}: no answer within ${timeoutMs / 1_000} s`);
+  }
+}
+
 /** One process of the `kubectl` in PATH. */
 export class KubectlProcess implements Disposable {
   /** Resolves to the exit status, or to null after a signal. */
   readonly ended: Promise<number | null>;
+  readonly readsTerminal: boolean;
   readonly #child: ChildProcess;
   readonly #kuberc: KubercOverride | undefined = hideKubercDefaults();
   #stdout = "";
   #stderr = "";
   #unshown = "";
+  #isPrompting = false;
   #promptTimer: NodeJS.Timeout | undefined;
 
-  constructor(args: readonly string[], { readsTerminal, input, onPrompt }: ProcessOptions) {
+  constructor(args: readonly string[], { readsTerminal, input }: ProcessOptions) {
+    this.readsTerminal = readsTerminal;
     const child = spawn("kubectl", [...args, ...(this.#kuberc?.flags ?? [])], {
       stdio: [readsTerminal ? "inherit" : "pipe", "pipe", "pipe"],
       env: { ...process.env, ...this.#kuberc?.environment },
@@ -37,7 +48,7 @@ export class KubectlProcess implements Disposable {
     this.#child = child;
     child.stdin?.on("error", () => {}); // kubectl can end without reading its input. Its exit status reports the error.
     child.stdin?.end(input);
-    child.stderr?.setEncoding("utf8").on("data", (text: string) => this.#receiveError(text, onPrompt));
+    child.stderr?.setEncoding("utf8").on("data", (text: string) => this.#receiveError(text));
     this.ended = new Promise((resolve, reject) => {
       child.stdout?.setEncoding("utf8").on("data", (text: string) => {
         this.#stdout += text;
@@ -68,6 +79,27 @@ export class KubectlProcess implements Disposable {
     return this.#stderr.trim();
   }
 
+  /** What a login plugin has written, each line once. */
+  get loginOutput(): string {
+    return [...new Set(this.#stderr.replace(LOG_LINES, "").match(/.+\n/g))].join("");
+  }
+
+  /** Whether a login waits for the user, which no time limit should end. */
+  get isPrompting(): boolean {
+    return this.#isPrompting;
+  }
+
+  /** Records that the login has ended, so that its output no longer counts as a prompt. */
+  endPrompt(): void {
+    this.#isPrompting = false;
+    this.#unshown = "";
+  }
+
+  /** Makes a server end with the command, also after SIGKILL. @param folder is then removed too */
+  endWithCommand(folder?: string): void {
+    endWithThisProcess(this.#child, folder);
+  }
+
   get isRunning(): boolean {
     return !this.#child.killed && this.#child.exitCode === null && this.#child.signalCode === null;
   }
@@ -91,14 +123,14 @@ export class KubectlProcess implements Disposable {
 
   [Symbol.dispose](): void {
     clearTimeout(this.#promptTimer);
-    if (this.isRunning && this.#child.pid !== undefined) killDescendants(this.#child.pid);
+    if (this.isRunning && this.#child.pid !== undefined) killTree(this.#child.pid);
     this.#child.kill("SIGKILL");
     this.#child.stdout?.destroy();
     this.#child.stderr?.destroy();
     this.#kuberc?.[Symbol.dispose]();
   }
 
-  #receiveError(text: string, onPrompt: (() => void) | undefined): void {
+  #receiveError(text: string): void {
     this.#stderr = (this.#stderr + text).slice(-MAX_ERROR_LENGTH);
     if (!hasTerminal()) return;
     this.#unshown = (this.#unshown + text).slice(-MAX_ERROR_LENGTH);
@@ -108,23 +140,14 @@ export class KubectlProcess implements Disposable {
       this.#promptTimer = undefined;
       if (prompt.trim() === "" || !this.isRunning) return;
       printPrompt(prompt);
-      onPrompt?.();
+      this.#isPrompting = true;
     }, PROMPT_AFTER_MS);
   }
 }
 
-/**
- * If kubectl is a wrapper script, the real one is its child. A process group of their own would be simpler to end, but would take
- * the terminal from logins that open `/dev/tty`.
- */
-function killDescendants(pid: number): void {
-  const children = spawnSync("pgrep", ["-P", String(pid)], { encoding: "utf8" }).stdout?.match(/\d+/g) ?? [];
-  for (const child of children.map(Number)) {
-    killDescendants(child);
-    try {
-      process.kill(child, "SIGKILL");
-    } catch {
-      // The process has ended by itself.
-    }
-  }
+/** Calls that read from the terminal run one after the other, so that the user's input reaches the login that asked for it. */
+export function withTerminal<T>(work: () => Promise<T>): Promise<T> {
+  const result = terminalQueue.then(work);
+  terminalQueue = result.catch(() => undefined);
+  return result;
 }
