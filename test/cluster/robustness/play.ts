@@ -53,6 +53,7 @@ export class Player {
     ]);
     note("all faults have ended");
     const healingMs = await this.#untilAtRest();
+    await this.#observer.countOpenFiles("at rest");
     note(`warnings at the end: ${JSON.stringify(Object.fromEntries(await this.#observer.readWarnings()))}`);
     const listCounts = this.#clusters.map((cluster) => this.#judgeLists(cluster, startMs));
     const figures = [

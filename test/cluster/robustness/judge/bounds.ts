@@ -1,8 +1,11 @@
 /** The limits of what the daemons of one cluster may cost. Requests come from the API servers' audit logs. */
 import { type AuditEvent, READS } from "../../support/audit.ts";
 
-/** Of one daemon, at any time. */
-export const MAX_OPEN_FILES = 200;
+/**
+ * Of one daemon. While pods are unreachable, the health check keeps up to 400 more sockets open: it makes 200 attempts a second, and
+ * each waits for up to 2 s.
+ */
+export const MAX_OPEN_FILES = { "at rest": 120, "at any time": 520 } as const;
 /** A cluster is at rest if it has at most `maxWrites` in this time, apart from those of the Lease. */
 export const REST = { ms: 20_000, maxWrites: 2 } as const;
 

@@ -32,6 +32,7 @@ export class Observer {
     );
     for (const cluster of clusters) this.#readObjects(cluster);
     if (this.#judge.lasting().length > 0) this.#judgeWarnings(await this.readWarnings());
+    await this.countOpenFiles("at any time");
     return this.#judge.differences.length === 0 && clusters.every(({ mirror }) => mirror.isCurrent);
   }
 
@@ -42,6 +43,20 @@ export class Observer {
       return [replica.name, warnings ?? ["no response"]] as const;
     };
     return new Map(await Promise.all(this.#clusters.flatMap(({ replicas }) => replicas.map(read))));
+  }
+
+  async countOpenFiles(when: keyof typeof MAX_OPEN_FILES): Promise<void> {
+    const limit = MAX_OPEN_FILES[when];
+    for (const replica of this.#clusters.flatMap(({ replicas }) => replicas)) {
+      const files = await replica.countOpenFiles();
+      this.mostOpenFiles = Math.max(this.mostOpenFiles, files);
+      if (files > limit)
+        this.#judge.report(
+          "open files",
+          replica.name,
+          `${replica.name}: ${files}, expected at most ${limit} ${when}`,
+        );
+    }
   }
 
   #judgeWarnings(warnings: ReadonlyMap<string, readonly string[]>): void {
@@ -79,9 +94,5 @@ export class Observer {
       }),
     );
     for (const text of exits) this.#judge.report("exit", name, text);
-    const files = await replica.countOpenFiles();
-    this.mostOpenFiles = Math.max(this.mostOpenFiles, files);
-    if (files > MAX_OPEN_FILES)
-      this.#judge.report("open files", name, `${name}: ${files}, expected at most ${MAX_OPEN_FILES}`);
   }
 }
