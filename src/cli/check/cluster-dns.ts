@@ -11,6 +11,7 @@ import {
   type PolicyHint,
   readPolicyHint,
 } from "../install/policy-hints.ts";
+import { checkClassicKubeDns } from "./classic-kube-dns.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type CheckFinding, passed, type Remedy } from "./finding.ts";
 import { checkReverseRanges } from "./reverse-ranges.ts";
@@ -39,6 +40,7 @@ export async function checkClusterDns(
     judgeClusterDns(plan, forwarding, address, commands, hint),
     ...outdatedFindings(plan, commands),
     ...checkReverseRanges(reverseRanges, status?.attached ?? []),
+    ...(await checkClassicKubeDns(api, viewOf(status).resolver, status?.attached ?? [])),
   ];
 }
 

@@ -30,6 +30,7 @@ import { isInteractive } from "../output.ts";
 import { removePolicy } from "./admission-policy.ts";
 import { refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { attachedLossLines, confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
+import { lostNameLines } from "./lost-names.ts";
 import { findAgentToDelete } from "./node-agent.ts";
 import { savePullSecrets } from "./pull-secret.ts";
 import { refuseOwned } from "./refuse-owned.ts";
@@ -137,6 +138,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   if (imports.length > 0)
     output.progress(`! Clients in this cluster lose ${countText(imports.length, "imported service")}`);
   output.progress(...(await attachedLossLines(api)));
+  if (cluster !== undefined) output.progress(...(await lostNameLines(api, cluster)));
   if (!dryRun) await confirmLoss(session, `Remove Causeway from ${context ?? "this cluster"}?`, values.yes);
   for (const [at, [description, perform]] of steps.entries()) {
     try {

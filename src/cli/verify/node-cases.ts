@@ -63,10 +63,16 @@ function summarize(cases: readonly CaseResult[]): Omit<Outcome, "seconds"> {
   return { ...resultOf(cases), ...(sources.length > 0 && { sources }) };
 }
 
-function resultOf(cases: readonly CaseResult[]): Pick<Outcome, "result" | "message"> {
+function resultOf(cases: readonly CaseResult[]): Pick<Outcome, "result" | "isWarning" | "message"> {
   const { passed = [], failed = [] } = Object.groupBy(cases, ({ result }) => result);
-  const failures = failed.map(({ test, to, message }) => `${test} to ${to}: ${message}`);
-  if (failures.length > 0) return { result: "failed", message: listText(failures, MAX_NAMED) };
+  const describe = (some: readonly CaseResult[]) =>
+    listText(
+      some.map(({ test, to, message }) => `${test} to ${to}: ${message}`),
+      MAX_NAMED,
+    );
+  if (failed.length > 0) return { result: "failed", message: describe(failed) };
+  const warned = cases.filter(({ isWarning }) => isWarning);
+  if (warned.length > 0) return { result: "skipped", isWarning: true, message: describe(warned) };
   if (passed.length === 0) return skipped("all tests were skipped");
   return { result: "passed", message: `${countText(passed.length, "test")} passed` };
 }

@@ -35,6 +35,11 @@ export async function readSources(from: RunningProbe, to: Probe): Promise<readon
   return [{ ...source, owner: isEndpointAddress(seen) ? "other" : "proxy" }];
 }
 
+/** Whether masquerading or NAT has replaced the client's address. */
+export function isReplaced({ owner }: Source): boolean {
+  return owner === "clientNode" || owner === "other";
+}
+
 /** Lists the addresses of each pair of clusters. If some are not the clients' own, one more line says what must admit them. */
 export function sourceLines(cases: readonly CaseResult[]): readonly string[] {
   const all = cases.flatMap(({ from, sources = [] }) => sources.map((source) => ({ from, ...source })));
@@ -45,7 +50,7 @@ export function sourceLines(cases: readonly CaseResult[]): readonly string[] {
     const addresses = [...new Set(group.map(({ address }) => address))];
     return [`${from} to ${to}`, `${listText(addresses, MAX_NAMED)} (${OWNER_TEXTS[owner]})`];
   });
-  const replaced = all.filter(({ owner }) => owner === "clientNode" || owner === "other");
+  const replaced = all.filter(isReplaced);
   const clusters = listText([...new Set(replaced.map(({ to }) => to))].sort(), MAX_NAMED);
   const advice = `  ${MARKS.warning} Masquerading or NAT replaces the clients' addresses, so NetworkPolicies and firewalls in ${clusters} must admit such addresses: ${CLI_COMMAND} docs network-policies`;
   return ["source addresses", ...fitTable(rows, "  "), ...(replaced.length > 0 ? [advice] : [])];

@@ -15,6 +15,7 @@ import { testImports } from "./import-cases.ts";
 import { junitReport } from "./junit.ts";
 import { checkPolicies } from "./network-policies.ts";
 import { listNodes, testNodes } from "./node-cases.ts";
+import { findPodSets, listMasqueradingWarnings, type PodSets, testPodSets } from "./pod-set-cases.ts";
 import { Probe, type RunningProbe } from "./probe.ts";
 import { NAME_PREFIX, type ProbeSpec } from "./probe-objects.ts";
 import { findSites, type Site } from "./sites.ts";
@@ -26,6 +27,7 @@ error or Ctrl-C. It prints the source addresses that arrive, which NetworkPolici
 
 With -n and one context, or if you may not export services, it tests the services that the namespace imports already: it
 resolves each name, and connects to the first TCP port of each cluster's addresses. The role edit in the namespace is enough.
+With -n, it also tests the names and ports of the remote pods of each Service with causeway.dev/attach-mode=all-pods.
 
 Usage: causeway verify --contexts A,B [OPTION …]
        causeway verify -n NAMESPACE [OPTION …]
@@ -92,16 +94,17 @@ export const command: Command = defineCommand({
       return new Probe(session, site, { ...options, cluster, ownService: `${run}-${at}` });
     });
 
+    const podSets = await findPodSets(values.namespace === undefined ? [] : sites, namespace);
     const { warning, untested } =
       values.namespace === undefined
         ? { warning: [], untested: [TEMPORARY_NAMESPACE] }
-        : await checkPolicies(session, sites, { ...options, tests });
+        : await checkPolicies(session, sites, { ...options, tests, podSets });
     output.progress(...warning);
     output.progress(`Starting a test pod in namespace ${namespace} of each cluster …`);
     let cases: readonly CaseResult[];
     let leftovers: readonly string[];
     try {
-      cases = await runTests(session, tests, probes, objects, nodes);
+      cases = await runTests(session, tests, probes, objects, nodes, podSets);
     } finally {
       leftovers = (await Promise.all(probes.map((probe) => probe.remove()))).filter(
         (each) => each !== undefined,
@@ -110,15 +113,24 @@ export const command: Command = defineCommand({
     }
     if (values.junit !== undefined) await writeFile(values.junit, junitReport(cases));
     const { passed = [], failed = [], skipped = [] } = Object.groupBy(cases, ({ result }) => result);
-    const health =
-      failed.length > 0 ? "critical" : leftovers.length > 0 || passed.length === 0 ? "warning" : "ok";
+    const warned = skipped.filter(({ isWarning }) => isWarning);
+    const hasTested = passed.length + warned.length > 0;
+    const health = failed.length > 0 ? "critical" : leftovers.length > 0 || !hasTested ? "warning" : "ok";
     const hasImportFailed = objects === "pod" && failed.some(({ test }) => test === "connect");
     const notes = [...untested, ...(hasImportFailed ? [ABOUT_MASQUERADING] : [])];
-    await output.result("verify", { health, cases, leftovers, notes }, () => [
+    const warnings = listMasqueradingWarnings(podSets, cases);
+    const warningCount = warned.length + warnings.length;
+    const mark = MARKS[health === "ok" && warningCount > 0 ? "warning" : health];
+    const counts = [
+      `${passed.length} passed, ${failed.length} failed, ${skipped.length - warned.length} skipped`,
+      ...(warningCount > 0 ? [countText(warningCount, "warning")] : []),
+    ];
+    await output.result("verify", { health, cases, leftovers, notes, warnings }, () => [
       ...sourceLines(cases),
+      ...warnings.map((each) => `${MARKS.warning} ${each}`),
       ...notes,
-      ...(failed.length > 0 ? warning : []),
-      `${MARKS[health]} ${passed.length} passed, ${failed.length} failed, ${skipped.length} skipped. ${leftovers.length > 0 ? "Some test pods are left" : "The test pods were deleted"}.`,
+      ...(failed.length + warned.length > 0 ? warning : []),
+      `${mark} ${counts.join(", ")}. ${leftovers.length > 0 ? "Some test pods are left" : "The test pods were deleted"}.`,
     ]);
     return health;
   },
@@ -136,6 +148,7 @@ async function runTests(
   probes: readonly Probe[],
   objects: ProbeSpec["objects"],
   nodes: readonly (readonly KubeObject[])[] | undefined,
+  podSets: PodSets,
 ): Promise<readonly CaseResult[]> {
   const starts = probes.map((probe) => probe.start());
   // Wait for all probes even if one fails. Otherwise a slow probe could create objects after the cleanup.
@@ -143,10 +156,12 @@ async function runTests(
   const running = await Promise.all(starts);
   const cases: CaseResult[] = [];
   for (const test of tests) {
-    const results =
+    const ofServices =
       objects === "pod"
         ? (await Promise.all(running.map((from) => testImports(session, test, from)))).flat()
         : await runTest(session, test, running);
+    const ofPods = await Promise.all(running.map((from) => testPodSets(session, test, from, podSets)));
+    const results = [...ofServices, ...ofPods.flat()];
     session.output.progress(test, ...fitTable(results.map(caseRow), "  "));
     cases.push(...results);
   }
@@ -158,6 +173,7 @@ async function runTests(
         ...(await (objects === "pod"
           ? testImports(session, test, from)
           : testPairs(session, test, from, running, NEW_POD_MS))),
+        ...(await testPodSets(session, test, from, podSets)),
       );
     return results;
   };
@@ -171,9 +187,12 @@ async function runTests(
 }
 
 function caseRow(each: CaseResult): readonly string[] {
-  const { test, node, result, message } = each;
-  const origin = node === undefined || test === "nodes" || result === "skipped" ? "" : ` (from node ${node})`;
-  return [`${RESULT_MARKS[result]} ${caseName(each)}`, message + origin];
+  const { test, node, result, isWarning, message } = each;
+  const origin =
+    node === undefined || test === "nodes" || (result === "skipped" && !isWarning)
+      ? ""
+      : ` (from node ${node})`;
+  return [`${isWarning ? MARKS.warning : RESULT_MARKS[result]} ${caseName(each)}`, message + origin];
 }
 
 /** Counts the nodes of one cluster that have passed, and lists the others. */

@@ -245,11 +245,22 @@ test("explain, whatif, drain and promote say what happens to the names of pods w
   await awaitCommand(
     `explain db-1.${NAME} --context east`,
     0,
-    /db-1.db.shop.svc.cluster.local resolves to 10\.20\.[\d.]+ in west/,
+    /EndpointSlices list db-1.db.shop.svc.cluster.local at 10\.20\.[\d.]+ in west\. DNS was not queried/,
     /it uses all pods of every cluster/,
     /Names from west: db-0, db-1/,
   );
   await expectCommand(`explain db-2.${NAME} --context east`, 2, /lists no ready pod db-2, only .*db-0, db-1/);
+  await expectCommand(
+    "verify -n shop --context east --only connect",
+    1,
+    /- east to shop\/db in west +pods of the demo/,
+  );
+  await expectCommand(
+    "uninstall --context west --dry-run",
+    0,
+    /no longer find these pods of shop\/db: db-0, db-1$/m,
+  );
+  assert.doesNotMatch(await expectCommand("uninstall --context east --dry-run", 0), /no longer find/);
   const whatIf = await expectCommand(
     "whatif --context east --without west",
     2,
@@ -270,7 +281,7 @@ test("explain, whatif, drain and promote say what happens to the names of pods w
   await awaitCommand(
     `explain db-1.${NAME} --context east`,
     0,
-    /resolves to 10\.20\./,
+    /cluster\.local at 10\.20\./,
     /left out: west is draining.*; Service shop\/db still lists it, with its name/,
   );
   await expectCommand(`undrain west --service shop/db ${ALL}`, 0);

@@ -46,12 +46,9 @@ export async function addSystemImages(folder: string, programs: Programs): Promi
   const main = (path: string, name = basename(path)): Files => [[path, `/usr/local/bin/${name}`]];
   const extensions: Files = globSync("/usr/lib/*/xtables/*").map((file) => [file, file]);
 
-  for (const path of [
-    programs.etcd,
-    programs.kubeApiserver,
-    programs.kubeControllerManager,
-    programs.kubeScheduler,
-  ])
+  // Only the tests of a move need etcdctl.
+  await add("etcd", [...main(programs.etcd), ...tools(["etcdctl"]).filter(([path]) => existsSync(path))]);
+  for (const path of [programs.kubeApiserver, programs.kubeControllerManager, programs.kubeScheduler])
     await add(basename(path), main(path));
   await add("kube-proxy", [...main(programs.kubeProxy), ...tools(PROXY_TOOLS), ...extensions]);
   await add("pause", tools(["sleep"]), ["sleep", "infinity"]);
