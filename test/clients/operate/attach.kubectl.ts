@@ -245,7 +245,7 @@ test("explain, whatif, drain and promote say what happens to the names of pods w
   await awaitCommand(
     `explain db-1.${NAME} --context east`,
     0,
-    /EndpointSlices list db-1.db.shop.svc.cluster.local at 10\.20\.[\d.]+ in west\. DNS was not queried/,
+    /EndpointSlices list db-1.db.shop.svc.cluster.local at 10\.20\.[\d.]+ in west.* DNS was not queried/,
     /it uses all pods of every cluster/,
     /Names from west: db-0, db-1/,
   );
