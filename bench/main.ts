@@ -46,6 +46,11 @@ const BENCHES: readonly {
     about: "CPU time of an idle daemon among 50 clusters, compared with the last release",
     isLong: true,
   },
+  {
+    name: "handover",
+    about: "a change of the leader, and idle CPU time with two replicas, compared with the last release",
+    isLong: true,
+  },
   { name: "rest-memory", about: "memory of an idle daemon, compared with the last release", isLong: true },
   {
     name: "idle-gc",

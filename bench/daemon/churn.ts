@@ -9,7 +9,13 @@ import { IMPORT, SLICES } from "../failover/slice-watch.ts";
 import { buildBundles, RELEASE } from "../support/bundles.ts";
 import { clusterOf, percentile, withDemoOf } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
-import { createNamespace, exportOne, nameOf, untilImported } from "../support/many-services.ts";
+import {
+  createNamespace,
+  exportOne,
+  nameOf,
+  toggleOneEndpoint,
+  untilImported,
+} from "../support/many-services.ts";
 import { cpuSecondsOf, untilAtRest } from "../support/process-usage.ts";
 import { sliceAccess } from "../support/trivial-client.ts";
 
@@ -65,13 +71,6 @@ async function prepare(demo: Demo, services: number): Promise<void> {
   await sleep(IDLE_GC_MS);
 }
 
-function toggleOneEndpoint({ api }: RunningCluster, name: string): void {
-  const slice = api.storage.get(SLICES, { namespace: NAMESPACE, name })!;
-  const [first, ...others] = slice.endpoints!;
-  const toggled = { ...first!, conditions: { ready: first!.conditions?.ready !== true } };
-  api.storage.update(SLICES, { ...slice, endpoints: [toggled, ...others] });
-}
-
 /** Changes the services in turn. @returns the delay of each change */
 async function changeEndpoints(
   exporter: RunningCluster,
@@ -92,7 +91,7 @@ async function changeEndpoints(
     const name = nameOf(change % load.services);
     await until(() => !pending.has(name)); // Otherwise two changes could cancel each other.
     pending.set(name, performance.now());
-    toggleOneEndpoint(exporter, name);
+    toggleOneEndpoint(exporter, name, NAMESPACE);
   }
   await until(() => pending.size === 0);
   return delaysMs;

@@ -1,4 +1,4 @@
-import { mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { buffer } from "node:stream/consumers";
@@ -14,8 +14,9 @@ import { addIdleClusters } from "../gossip/idle-clusters.ts";
 import { RELEASE } from "../support/bundles.ts";
 import { clusterOf, metrics, withDemo } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
+import { threadsCpuMsOf } from "../support/process-usage.ts";
 
-// Compares the CPU time of an idle daemon with that of the last release: `npm run bench -- idle [--clusters 50] [--seconds 60]`. Both
+// Compares the CPU time of an idle daemon with that of the last release: `npm run bench -- idle [--clusters 50] [--seconds 70]`. Both
 // daemons run at the same time in one clusterset, and then change places. They check names and paths as they do in a
 // pod, but on loopback addresses.
 
@@ -29,7 +30,8 @@ const CHECK_PORT_OFFSET = 2_000;
 const { values } = parseArgs({
   options: {
     clusters: { type: "string", default: "50" },
-    seconds: { type: "string", default: "60" },
+    // The interval of the checks of watches.
+    seconds: { type: "string", default: "70" },
   },
 });
 const [clusterCount, seconds] = [Number(values.clusters), Number(values.seconds)];
@@ -55,11 +57,8 @@ async function bytesPerCheck({ ports }: RunningCluster): Promise<number> {
   return request.length + response.length + HEADER_BYTES_PER_CHECK;
 }
 
-/** CPU time of all threads of a daemon. */
-function cpuMs({ daemon: { pid } }: RunningCluster): number {
-  const readNanos = (task: string) =>
-    Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, "utf8"), 10);
-  return readdirSync(`/proc/${pid}/task`).reduce((sum, task) => sum + readNanos(task), 0) / 1e6;
+function cpuMs({ daemon }: RunningCluster): number {
+  return threadsCpuMsOf(daemon.pid!);
 }
 
 /** @returns CPU time in ms per second of the two daemons */

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningCluster } from "../../src/demo/demo.ts";
+import { ENDPOINT_SLICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import type { Draft, ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
 
 /** The functions of this file create and export many Services without pods. */
@@ -55,6 +56,14 @@ export function exportOne(
     })),
   });
   create(cluster, EXPORTS, { apiVersion: "multicluster.x-k8s.io/v1beta1", kind: "ServiceExport", metadata });
+}
+
+/** Makes the first endpoint of a service ready or unready. */
+export function toggleOneEndpoint({ api }: RunningCluster, name: string, namespace = NAMESPACE): void {
+  const slice = api.storage.get(ENDPOINT_SLICES, { namespace, name })!;
+  const [first, ...others] = slice.endpoints!;
+  const toggled = { ...first!, conditions: { ready: first!.conditions?.ready !== true } };
+  api.storage.update(ENDPOINT_SLICES, { ...slice, endpoints: [toggled, ...others] });
 }
 
 /** Deletes the objects that {@link exportOne} created. */

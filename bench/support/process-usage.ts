@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
 // The CPU time and the memory of another process, from `/proc`.
@@ -10,6 +10,13 @@ const TICKS_PER_SECOND = 100;
 
 export function cpuSecondsOf(pid: number): number {
   return sumCpuSeconds(pid, 2);
+}
+
+/** CPU time of all running threads. It is more exact than {@link cpuSecondsOf}. */
+export function threadsCpuMsOf(pid: number): number {
+  const readNanos = (task: string) =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, "utf8"), 10);
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, task) => sum + readNanos(task), 0) / 1e6;
 }
 
 /** Includes the child processes that have ended. */
