@@ -1,13 +1,13 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { messageOf } from "../../model/errors.ts";
-import { bySeverity } from "../../model/problems.ts";
+import { bySeverity, type ProblemCode } from "../../model/problems.ts";
 import { type Problem, problemOf } from "../../problems/problem.ts";
 import type { DaemonClient } from "./daemon-client.ts";
 import type { Replica } from "./replicas.ts";
 import { shellCommand } from "./text.ts";
 
 /** Problems that a follower can have while the leader has none. */
-const FOLLOWER_CODES: ReadonlySet<string> = new Set(["LeaderNotConnected", "WatchUnconfirmed"]);
+const FOLLOWER_CODES: ReadonlySet<string> = new Set<ProblemCode>(["LeaderNotConnected", "WatchUnconfirmed"]);
 /** Kubernetes reports a replica on a dead node as ready for a minute. So one without a session gets only this time to respond. */
 const DISCONNECTED_TIMEOUT_MS = 3_000;
 
@@ -31,7 +31,7 @@ export async function withReplicaPaths(
   const problems = [
     ...mergeBrokenPaths(all),
     ...status.problems.filter((each) => !isBrokenPath(each)),
-    ...others.flatMap(followerProblems),
+    ...others.flatMap((other) => followerProblems(other, status)),
     ...unknown,
   ];
   return {
@@ -72,11 +72,15 @@ async function queryOthers(
   return { others, unknown };
 }
 
-function followerProblems({ replica, status }: ReplicaStatus): readonly Problem[] {
+function followerProblems({ replica, status }: ReplicaStatus, { api }: StatusDocument): readonly Problem[] {
+  const found = status.problems.filter(({ code }) => FOLLOWER_CODES.has(code));
+  // A replica without its API server checks no watch. That is not critical while another replica reaches the server.
+  if (api.available && status.problems.some(({ code }) => code === "ApiUnavailable")) {
+    const message = `One replica misses changes, because the Kubernetes API does not answer it: ${status.api.lastError}`;
+    found.push(problemOf("WatchUnconfirmed", status.self.cluster, message));
+  }
   const where = replica.node === undefined ? "" : ` on node ${replica.node}`;
-  return status.problems
-    .filter(({ code }) => FOLLOWER_CODES.has(code))
-    .map((problem) => withSentence(problem, `Reported by replica ${replica.name}${where}`));
+  return found.map((problem) => withSentence(problem, `Reported by replica ${replica.name}${where}`));
 }
 
 /** Lists each broken path once, with the nodes that have lost it. A follower also reports a path that only the leader has lost. */

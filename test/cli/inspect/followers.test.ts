@@ -24,6 +24,21 @@ test("status warns once a follower has had no connection to the leader for 15 s"
   await expectCommand("status", 1, /! LeaderNotConnected.*Reported by replica second/);
 });
 
+test("status shows that a follower cannot check its watches", async () => {
+  const clusterWarnings = [{ reason: "WatchUnconfirmed", object: "east", message: "No response" }] as const;
+  await using _ = await fakeCluster({
+    leader: replicaWith("leader"),
+    second: replicaWith("second", { clusterWarnings }),
+  });
+  await expectCommand("status", 1, /! WatchUnconfirmed.*Reported by replica second/);
+});
+
+test("status warns if only a follower has lost its API server", async () => {
+  const api = { ...facts().api, available: false, downSeconds: 60, lastError: "timeout" };
+  await using _ = await fakeCluster({ leader: replicaWith("leader"), second: replicaWith("second", { api }) });
+  await expectCommand("status", 1, /! WatchUnconfirmed.*timeout. Reported by replica second/);
+});
+
 test("status is not healthy if a ready follower responds neither to the leader nor to the command", async () => {
   await using _ = await fakeCluster({ leader: replicaWith("leader"), second: undefined });
   await expectCommand("status", 1, /replica second are unknown/);

@@ -127,6 +127,9 @@ export class CutOffScene implements AsyncDisposable {
         get wasCutOff() {
           return electorNow()?.wasCutOff ?? false;
         },
+        get leaseWatch() {
+          return electorNow()?.watch;
+        },
         describe: (own) => own,
       },
       dns: { wasQueried: () => false },
