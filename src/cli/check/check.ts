@@ -8,7 +8,7 @@ import { parseChoices, parsePort } from "../common/flags.ts";
 import { type Health, worstOf } from "../common/health.ts";
 import { findPrimaryLines } from "../common/primary-lines.ts";
 import type { Line } from "../common/printer.ts";
-import { withReplicaPaths } from "../common/replica-paths.ts";
+import { withReplicaProblems } from "../common/replica-problems.ts";
 import {
   type Answer,
   answerLines,
@@ -127,7 +127,7 @@ async function checkAll(session: Session, groups: readonly Group[]): Promise<rea
     if (failed !== undefined) throw new Error(failed.error);
     const [verifyFlags, owners] = await Promise.all([findVerifyFlags([daemon]), readOwners(daemon)]);
     const commands = new CommandsToCopy(session, daemon, known, verifyFlags, owners);
-    const answer = daemon.status().then((status) => withReplicaPaths(daemon, status));
+    const answer = daemon.status().then((status) => withReplicaProblems(daemon, status));
     // `checkCluster` reports the error.
     const [status, findings] = await Promise.all([
       answer.catch(() => undefined),

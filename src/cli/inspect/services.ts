@@ -7,7 +7,7 @@ import { findDisagreements, type PolicyView, policyViewOf } from "../common/disa
 import { parseChoices, parseNamespace } from "../common/flags.ts";
 import { type Health, worstOf } from "../common/health.ts";
 import { whyNoNamespace } from "../common/names.ts";
-import { withReplicaPaths } from "../common/replica-paths.ts";
+import { withReplicaProblems } from "../common/replica-problems.ts";
 import { type Answer, noAnswerLines, type Session } from "../common/session.ts";
 import { countText, MARKS } from "../common/text.ts";
 import { screen } from "../output.ts";
@@ -87,7 +87,7 @@ async function readAll(
         throw new Error(`You may not query the daemon. For the services of your namespace, run: ${command}`);
       });
       if (session.options.contexts.length > 1) policies.set(daemon.context, policyViewOf(status));
-      return readServices(await withReplicaPaths(daemon, status), namespace);
+      return readServices(await withReplicaProblems(daemon, status), namespace);
     },
     (error) => (error instanceof DaemonDownError ? "critical" : "unknown"),
   );

@@ -7,7 +7,7 @@ import { findDisagreements, type PolicyView, policyViewOf } from "../common/disa
 import { parseNamespace } from "../common/flags.ts";
 import { type Health, healthOf, worstOf } from "../common/health.ts";
 import { whyNoNamespace } from "../common/names.ts";
-import { withReplicaPaths } from "../common/replica-paths.ts";
+import { withReplicaProblems } from "../common/replica-problems.ts";
 import { type Answer, answerLines, describeUnhealthy, type Session } from "../common/session.ts";
 import { MARKS } from "../common/text.ts";
 import { clustersetLines, summaryLine } from "./clusterset-status.ts";
@@ -64,7 +64,7 @@ async function readReports(session: Session, filter: StatusFilter): Promise<Repo
     async (daemon) => {
       const status = await (listsServices ? daemon.detailedStatus(namespace) : daemon.status());
       views.set(daemon.context, policyViewOf(status));
-      return reportStatus(await withReplicaPaths(daemon, status), filter);
+      return reportStatus(await withReplicaProblems(daemon, status), filter);
     },
     (kubectl) => {
       if (namespace !== undefined) return reportNamespace(kubectl, namespace);

@@ -35,7 +35,10 @@ test("status shows that a follower cannot check its watches", async () => {
 
 test("status warns if only a follower has lost its API server", async () => {
   const api = { ...facts().api, available: false, downSeconds: 60, lastError: "timeout" };
-  await using _ = await fakeCluster({ leader: replicaWith("leader"), second: replicaWith("second", { api }) });
+  await using _ = await fakeCluster({
+    leader: replicaWith("leader"),
+    second: replicaWith("second", { api }),
+  });
   await expectCommand("status", 1, /! WatchUnconfirmed.*timeout. Reported by replica second/);
 });
 

@@ -20,7 +20,7 @@ interface ReplicaStatus {
  * Adds to the status of one replica what only the others notice: their own warnings, and their broken paths. Each replica checks
  * the paths from its own node. If only a follower's node has lost its route, no traffic moves, and the clients on that node fail.
  */
-export async function withReplicaPaths(
+export async function withReplicaProblems(
   daemon: DaemonClient,
   status: StatusDocument,
 ): Promise<StatusDocument> {
