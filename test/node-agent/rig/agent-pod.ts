@@ -32,7 +32,8 @@ export class AgentPod implements AsyncDisposable {
   #child: ChildProcess | undefined;
 
   static async create(node: Namespace): Promise<AgentPod> {
-    const authority = await createAuthority("Tests");
+    // Some clusters have an intermediate CA, and no root in `ca.crt`.
+    const authority = await (await createAuthority("Root")).issueAuthority("Tests");
     const { keyPem, certificatePem } = await authority.issueServer({ hosts: ["127.0.0.1"] });
     const tls = { key: keyPem, cert: certificatePem, ca: authority.certificatePem };
     const api = await startApiServer({ port: 0, tls, token: TOKEN, serviceCidrs: ["10.96.0.0/16"] });
