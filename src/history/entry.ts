@@ -48,6 +48,15 @@ export interface Entry extends Omit<Change, "service"> {
   readonly endMs?: number | undefined;
 }
 
+export interface ReportedEntry extends Entry {
+  /** The state that it began has not ended, for at least one of its services. */
+  readonly lasting?: true;
+  /** For the end of a state: how long that state lasted. */
+  readonly lastedMs?: number;
+  /** For a move: writes to the Kubernetes API failed at that time. */
+  readonly unwritten?: true;
+}
+
 /** Entries that did not fit. */
 export interface Dropped {
   /** A service, a namespace, or `*` for any entry. */

@@ -1,7 +1,7 @@
 import { timeText } from "../runtime/format-time.ts";
 import { listText } from "../text/printable.ts";
-import { type Entry, type Level, MAX_AGE_MS } from "./entry.ts";
-import type { HistoryDocument, ReportedEntry } from "./report.ts";
+import { type Entry, type Level, MAX_AGE_MS, type ReportedEntry } from "./entry.ts";
+import type { HistoryDocument } from "./report.ts";
 
 const MARKS: Readonly<Record<Level, string>> = {
   critical: "✗",

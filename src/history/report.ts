@@ -4,21 +4,13 @@ import {
   type Entry,
   type History,
   mayOmit,
+  type ReportedEntry,
   type Subject,
   subjectKey,
   topicKey,
 } from "./entry.ts";
 import { LastEntries } from "./last-entries.ts";
 import { markUnwrittenMoves } from "./unwritten-moves.ts";
-
-export interface ReportedEntry extends Entry {
-  /** The state that it began has not ended, for at least one of its services. */
-  readonly lasting?: true;
-  /** For the end of a state: how long that state lasted. */
-  readonly lastedMs?: number;
-  /** For a move: writes to the Kubernetes API failed at that time. */
-  readonly unwritten?: true;
-}
 
 export interface HistoryQuery {
   /** Leaves out what was over longer ago. */
@@ -49,7 +41,9 @@ export function reportHistory(
   const inScope = [...current].filter(({ service }) => service !== undefined && overlaps(service, scope));
   return {
     beganMs: history.beganMs,
-    entries: markUnwrittenMoves(addDurations(entries, inScope)).filter((entry) => reaches(entry, sinceMs)),
+    entries: markUnwrittenMoves(addDurations({ ...history, entries }, inScope)).filter((entry) =>
+      reaches(entry, sinceMs),
+    ),
     dropped: history.dropped.filter((each) => each.untilMs >= sinceMs && overlaps(each.scope, scope)),
   };
 }
@@ -75,7 +69,8 @@ function overlaps(name: string, scope = "*"): boolean {
   return name === scope || contains(name, scope) || contains(scope, name);
 }
 
-function addDurations(entries: readonly Entry[], current: readonly Subject[]): readonly ReportedEntry[] {
+function addDurations(history: History, current: readonly Subject[]): readonly ReportedEntry[] {
+  const { entries } = history;
   const last = new LastEntries();
   const endsMs = new Map<Entry, number>();
   /** For an entry that continues or ends a state: when the first entry began that state. */
@@ -86,7 +81,7 @@ function addDurations(entries: readonly Entry[], current: readonly Subject[]): r
     if (ended.length > 0)
       startsMs.set(entry, Math.max(...ended.map((each) => startsMs.get(each) ?? each.atMs)));
   }
-  const lasting = findLasting(entries, last, current);
+  const lasting = findLasting(history, last, current);
   return entries.map((entry): ReportedEntry => {
     if (lasting.has(entry)) return { ...entry, lasting: true };
     const startMs = entry.level === "ok" ? startsMs.get(entry) : undefined;
@@ -96,11 +91,19 @@ function addDurations(entries: readonly Entry[], current: readonly Subject[]): r
 }
 
 function findLasting(
-  entries: readonly Entry[],
+  { entries, dropped }: History,
   last: LastEntries,
   current: readonly Subject[],
 ): ReadonlySet<Entry> {
-  const open = new Map(last.open().map(({ subject, entry }) => [subjectKey(subject), entry]));
+  // If the end of a service's state may have been dropped, only `current` can show that it lasts.
+  const certain = last
+    .open()
+    .filter(
+      ({ subject: { service }, entry }) =>
+        service === undefined ||
+        !dropped.some(({ scope, untilMs }) => untilMs >= entry.atMs && overlaps(service, scope)),
+    );
+  const open = new Map(certain.map(({ subject, entry }) => [subjectKey(subject), entry]));
   const newestFirst = Map.groupBy(entries.filter(beginsState).reverse(), topicKey);
   const unlisted = current.flatMap((subject) => {
     if (open.has(subjectKey(subject))) return [];

@@ -1,7 +1,7 @@
-import { byTime, topicKey } from "./entry.ts";
+import { byTime, type ReportedEntry, topicKey } from "./entry.ts";
 import { withoutDetails } from "./group-changes.ts";
 import { SAME_CHANGE_MS } from "./merge.ts";
-import type { HistoryDocument, ReportedEntry } from "./report.ts";
+import type { HistoryDocument } from "./report.ts";
 
 /** An entry that one or more clusters have recorded. It has the time of the first, and the end of the last. */
 export interface Row extends ReportedEntry {

@@ -1,6 +1,6 @@
 import type { ProblemCode } from "../model/problems.ts";
 import { listText } from "../text/printable.ts";
-import { beginsState, type Entry } from "./entry.ts";
+import { beginsState, type Entry, type ReportedEntry } from "./entry.ts";
 
 const MOVED = "Traffic moved";
 
@@ -17,11 +17,8 @@ export function moveMessage(from: string, to: string, cause: string): string {
   return `${MOVED} from ${from} to ${to}: ${cause}`;
 }
 
-/**
- * A move is recorded when it is decided. This corrects its message if writes to the Kubernetes API failed at that time.
- * @param entries with `endMs` on the states that are over
- */
-export function markUnwrittenMoves<T extends Entry>(entries: readonly T[]): readonly T[] {
+/** A move is recorded when it is decided. This corrects its message if writes to the Kubernetes API failed at that time. */
+export function markUnwrittenMoves(entries: readonly ReportedEntry[]): readonly ReportedEntry[] {
   const failures = entries.filter((entry) => DETECTION_MS.has(entry.code) && beginsState(entry));
   return entries.map((move) => {
     const found = move.kind === "move" ? failures.filter((failure) => isDuring(move, failure)) : [];
@@ -37,9 +34,9 @@ export function markUnwrittenMoves<T extends Entry>(entries: readonly T[]): read
   });
 }
 
-function isDuring(move: Entry, { code, atMs, endMs = Infinity }: Entry): boolean {
+function isDuring(move: Entry, { code, atMs, endMs = atMs, lasting }: ReportedEntry): boolean {
   const isBeforeNextMove = atMs <= (move.endMs ?? Infinity);
-  return move.atMs >= atMs - DETECTION_MS.get(code)! && move.atMs < endMs && isBeforeNextMove;
+  return move.atMs >= atMs - DETECTION_MS.get(code)! && (lasting || move.atMs < endMs) && isBeforeNextMove;
 }
 
 function affects(failure: Entry, move: Entry, service: Entry["services"][number]): boolean {

@@ -68,3 +68,10 @@ test("combineHistories shows an equal change of two clusters once, and a repeate
     ["warning east,north", "ok east,north", "warning east,north"],
   );
 });
+
+test("a failure whose end may have been dropped is ongoing only if the daemon still observes it", () => {
+  const away = change("shop/cart", 0);
+  const history = { ...record([away]), dropped: [{ scope: "shop", untilMs: 5 }] };
+  assert.equal(reportHistory(history, {}, [], 9).entries[0]!.lasting, undefined);
+  assert.equal(reportHistory(history, {}, [away], 9).entries[0]!.lasting, true);
+});

@@ -36,6 +36,7 @@ async function readLastDay(
   contexts: readonly string[],
   scope: string | undefined,
 ): Promise<readonly Row[]> {
+  if (session.output.isJson) return [];
   const histories: HistoryDocument[] = [];
   const requests = contexts.map(async (context) => {
     const history = await readHistory(await session.daemon(context), { scope, sinceSeconds: DAY_MS / 1_000 });

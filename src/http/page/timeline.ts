@@ -101,7 +101,7 @@ function choosePeriod(
   nowMs: number,
 ): Period & Pick<Timeline, "range"> {
   const incident =
-    incidents.find(({ fromMs }) => Math.abs(fromMs - Number(range)) < CALM_MS) ??
+    incidents.find(({ fromMs }) => Math.abs(fromMs - Number.parseInt(range, 10)) < CALM_MS) ??
     incidents.findLast(({ toMs }) => toMs >= nowMs - DAY_MS);
   if (RANGES_MS.has(range) || incident === undefined) {
     const name = RANGES_MS.has(range) ? range : "day";

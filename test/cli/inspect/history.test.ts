@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import type { HistoryDocument } from "../../../src/history/report.ts";
 import { change, documentOf, MARKUP } from "../../history/builders.ts";
@@ -60,4 +61,13 @@ test("only history changes its exit status if nothing is stored", async () => {
   await using _ = await clusterWith(1, { notStored: MARKUP });
   await expectCommand("history", 1, /Traffic moved/, /Nothing is stored in east.*\\u000aforged/);
   for (const command of ["status", "explain shop/cart"]) await expectCommand(command, 0);
+});
+
+test("gather saves the history", async () => {
+  await using cluster = await clusterWith(30);
+  await expectCommand(`gather --context east --dir ${cluster.folder}/report`, 0);
+  assert.match(
+    readFileSync(`${cluster.folder}/report/east/replicas/leader/history.json`, "utf8"),
+    /Traffic moved/,
+  );
 });
