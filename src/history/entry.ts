@@ -52,7 +52,7 @@ export interface ReportedEntry extends Entry {
   /** The state that it began has not ended, for at least one of its services. */
   readonly lasting?: true;
   /** For the end of a state: how long that state lasted. */
-  readonly lastedMs?: number;
+  readonly lastedMs?: number | undefined;
   /** For a move: writes to the Kubernetes API failed at that time. */
   readonly unwritten?: true;
 }

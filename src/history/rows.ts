@@ -3,9 +3,10 @@ import { withoutDetails } from "./group-changes.ts";
 import { SAME_CHANGE_MS } from "./merge.ts";
 import type { HistoryDocument } from "./report.ts";
 
-/** An entry that one or more clusters have recorded. It has the time of the first, and the end of the last. */
+/** An entry that one or more clusters have recorded. It has the time of the first, the end of the last, and the longest duration. */
 export interface Row extends ReportedEntry {
   readonly seenIn: string[];
+  lastedMs?: number | undefined;
   endMs?: number | undefined;
 }
 
@@ -28,6 +29,7 @@ export function combineHistories(histories: readonly HistoryDocument[]): readonl
       rows.push(next);
     } else {
       same.seenIn.push(cluster);
+      same.lastedMs &&= Math.max(same.lastedMs, next.lastedMs ?? 0);
       same.endMs &&= Math.max(same.endMs, next.endMs ?? 0);
     }
   }

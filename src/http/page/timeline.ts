@@ -64,13 +64,17 @@ export function buildTimeline(histories: readonly HistoryDocument[], range: stri
   const services = toLanes(spans, false, []);
   const lanes = [...clusters.slice(0, MAX.clusterLanes), ...services.slice(0, MAX.serviceLanes)];
   const hiddenCount = clusters.length + services.length - lanes.length;
+  // Nothing is known about any lane while no cluster recorded.
+  const unrecorded = spans.filter(
+    ({ level, seenIn }) => level === "unknown" && seenIn.length === histories.length,
+  );
   return escapeStrings({
     ...shown,
     nowMs,
     beganMs,
     incidents: incidents.slice(-MAX.incidents).map(({ fromMs }) => fromMs),
     headlines: lanes.flatMap((lane) => findWorst(lane.spans) ?? []).slice(0, MAX.headlines),
-    lanes,
+    lanes: lanes.map((lane) => ({ ...lane, spans: [...new Set([...lane.spans, ...unrecorded])] })),
     rows: rows.slice(-MAX.rows).map(showRow),
     notes: [
       ...(hiddenCount > 0 ? [`${hiddenCount} more bars are not shown`] : []),

@@ -71,3 +71,9 @@ test("gather saves the history", async () => {
     /Traffic moved/,
   );
 });
+
+test("history prints the entries of the contexts that answer, and names the others", async () => {
+  await using cluster = await clusterWith(1);
+  cluster.answer(/^west /, "timeout");
+  await expectCommand("history --contexts east,west", 3, /Traffic moved/, /^\? west: /m);
+});

@@ -37,7 +37,11 @@ test("the timeline of ui shows a power loss while it lasts, and after its end", 
   }
   await untilText(page, "#banner", "Healthy");
   await untilText(page, ".headlines li", /Cluster east: unreachable.*for \d+ .*:\d\d to .*:\d\d UTC · ended/);
-  await untilText(page, ".headlines li", /shop\/orders: no working endpoint.*ended/);
+  await page
+    .locator('[data-lane="shop/orders"]')
+    .getByRole("img", { name: /no working endpoint.* to / })
+    .first()
+    .waitFor();
   await untilText(page, "#history tr", /east is reachable again \(after \d+ /);
   await untilText(page, "#history tr", /shop\/cart Traffic moved from west to east, west/);
   const [from, to] = await extentOf(page, "east", "unreachable");

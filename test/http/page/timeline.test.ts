@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Change } from "../../../src/history/entry.ts";
+import { type Change, gapEntry } from "../../../src/history/entry.ts";
 import { buildTimeline } from "../../../src/http/page/timeline.ts";
 import { change, documentOf } from "../../history/builders.ts";
 
@@ -44,4 +44,13 @@ test("buildTimeline begins with the last incident, although an older failure sti
     [[1, HOUR_MS, 5 * HOUR_MS], String(5 * HOUR_MS), "north"],
   );
   assert.equal(buildTimeline([history], String(HOUR_MS)).headlines[0]!.lane, "west");
+});
+
+test("buildTimeline shows no cluster as normal while no daemon recorded", () => {
+  const quiet = documentOf([], HOUR_MS);
+  const withGap = { ...quiet, entries: [gapEntry(1_000, 60_000)] };
+  const markedIn = (...histories: readonly (typeof quiet)[]): readonly string[] =>
+    buildTimeline(histories, "").lanes.flatMap(({ name, spans }) => (spans.length > 0 ? name : []));
+  assert.deepEqual(markedIn(withGap), ["east", "north", "west"]);
+  assert.deepEqual(markedIn(withGap, { ...quiet, cluster: "west" }), ["east"]);
 });

@@ -147,8 +147,9 @@ function bar(span, above, timeline) {
 function axis(timeline) {
   const seconds = stepOf(timeline) / 1_000;
   const textOf = (/** @type {number} */ atMs) => {
-    const text = new Date(atMs).toISOString();
-    return atMs % (DAY_SECONDS * 1_000) === 0 ? text.slice(5, 10) : text.slice(11, seconds < 60 ? 19 : 16);
+    const date = new Date(atMs);
+    if (atMs % (DAY_SECONDS * 1_000) !== 0) return date.toISOString().slice(11, seconds < 60 ? 19 : 16);
+    return date.toLocaleDateString("en", { month: "short", day: "numeric", timeZone: "UTC" });
   };
   return h(
     "div",
