@@ -66,6 +66,8 @@ export class LogReceiver {
   readonly #nacked = new Set<string>();
   /** Logs to request again later, because they changed too often or are being received on another session. */
   readonly #postponed = new Map<string, LogId>();
+  /** The last version of the peer's own log that this session has acknowledged. */
+  #ackedOfPeer: Version | undefined;
 
   constructor(
     context: Context,
@@ -324,6 +326,9 @@ export class LogReceiver {
     const state = this.#incoming.logs.get(log);
     if (order === "beacon") {
       if (state !== undefined && this.#mayChange(log)) this.#incoming.store(log, adoptHead(state, verified));
+      // The records may have come through a relay or another replica. Without an ack, their origin would report that this cluster lags.
+      const isAcknowledged = this.#ackedOfPeer !== undefined && compareVersions(this.#ackedOfPeer, to) === 0;
+      if (this.#isOfPeer(log) && !isAcknowledged) this.#acknowledge(log);
       return;
     }
     if (order === "older" || order === "nonceConflict") this.#heads.returnToOrigin(log);
@@ -365,7 +370,13 @@ export class LogReceiver {
 
   #acknowledge(log: LogId): void {
     const state = this.#incoming.logs.get(log);
-    if (state !== undefined) this.#acks.acknowledge(heldOf(log, state));
+    if (state === undefined) return;
+    this.#acks.acknowledge(heldOf(log, state));
+    if (this.#isOfPeer(log)) this.#ackedOfPeer = state.head.head.mark;
+  }
+
+  #isOfPeer({ origin }: LogId): boolean {
+    return origin === this.#incoming.session.cluster;
   }
 
   /** Limits the memory that a peer can use up by sending logs that do not exist. */

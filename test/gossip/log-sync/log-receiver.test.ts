@@ -356,6 +356,23 @@ test("LogReceiver accepts a beacon of the stored head", () => {
   assert.deepEqual(Buffer.from(east.store.logOf(WEST)!.head.signed.head), Buffer.from(log.signed().head));
 });
 
+for (const what of ["records", "a head"]) {
+  test(`LogReceiver acknowledges ${what} of the origin once if a relay has delivered that version with an earlier beacon`, () => {
+    const { east, west, log } = meet();
+    log.export({ "shop/cart": 1 });
+    east.accept(NORTH).greet().send(log.snapshot());
+    west.received();
+    for (const beacon of [2n, 3n]) {
+      log.beacon = beacon;
+      west.send(what === "records" ? log.snapshot() : { kind: "heads", heads: [log.signed()] });
+      assert.deepEqual(
+        west.receivedOf("ack").map(({ held }) => held[0]?.mark.seq),
+        beacon === 2n ? [1n] : [],
+      );
+    }
+  });
+}
+
 test("LogReceiver requests the log for a beacon of an unknown head", () => {
   const { east, west, log } = meet();
   log.export({ "shop/cart": 1 });
