@@ -43,6 +43,9 @@ export function createHealthCheck(sources: HealthSources): HealthCheck {
     lastHeardMs: sources.lastHeardMs,
     isCutOff: (cluster) => resolver.isCutOff(cluster),
     storedOf: (cluster) => readStoredHealth(kubernetes.informers.members.get(cluster)),
+    storedAtStart: Iterator.from(kubernetes.informers.members.values()).map(
+      (member) => [member.meta.name, readStoredHealth(member)] as const,
+    ),
     isFollowing: () => replica.hasReliableLeader && !client.health.isDown,
     wasReplicaCutOff: () => replica.wasCutOff,
     onServicesChanged: (services) => resolver.enqueue(services),
