@@ -98,7 +98,10 @@ export class Session implements AsyncDisposable {
 
   kubectl(context: string): Kubectl {
     const { kubeconfig, requestTimeoutMs: timeoutMs, signal } = this.options;
-    const onSkipped = (notice: string) => this.output.error(oneLine(notice));
+    const onSkipped = (notice: string) => {
+      // The end of the command makes its remaining reads fail.
+      if (!this.#parts.disposed && !signal.aborted) this.output.error(oneLine(notice));
+    };
     return this.#kubectls.getOrInsertComputed(context, () =>
       this.#parts.use(new Kubectl(context, { kubeconfig, timeoutMs, signal, onSkipped })),
     );

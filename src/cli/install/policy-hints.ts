@@ -80,7 +80,7 @@ export function mayPolicyBlockDns(forwarding: readonly ZoneForwarding[]): boolea
 
 export async function readPolicyHint({ kubectl, namespace }: DaemonClient): Promise<PolicyHint> {
   const policies = await kubectl.api.unlessFailed(
-    kubectl.api.list("NetworkPolicy", { namespace }),
+    kubectl.api.listIfServed("NetworkPolicy", { namespace }),
     "Causeway's own policies may exist already",
   );
   const existing = new Set(policies?.map(({ metadata }) => metadata.name));

@@ -63,8 +63,9 @@ export class KubectlTransport implements ApiTransport {
     const route = await this.#open();
     signal?.throwIfAborted();
     if (route instanceof KubectlCalls) return route.request(request);
+    let response: ProxyResponse;
     try {
-      return await route.send(request, this.#timeoutMs);
+      response = await route.send(request, this.#timeoutMs);
     } catch (error) {
       // Ctrl-C also ends the proxy, and the signal's handler runs after those of the sockets.
       await nextTurn();
@@ -74,6 +75,11 @@ export class KubectlTransport implements ApiTransport {
       if (!mayRepeat || !route.hasLoggedIn || !isRepeatable(request, error)) throw error;
       return this.#send(request, signal, false);
     }
+    if (response.status < 300 || response.status >= 400) return response;
+    // The proxy follows no redirect, and answers with one itself if the server's URL has no scheme.
+    route.retire();
+    this.#route = new KubectlCalls(this.kubectl, `it answers with HTTP ${response.status}`);
+    return this.#route.request(request);
   }
 
   /** Starts the proxy on demand, and again after it has ended. Concurrent requests share one start. */

@@ -1,5 +1,6 @@
 import { DNS_SETTINGS } from "../../config/dns-settings.ts";
-import { DaemonError } from "../../model/errors.ts";
+import { DaemonError, messageOf } from "../../model/errors.ts";
+import { isForbidden } from "../api-error.ts";
 import type { ObjectApi } from "../object-api.ts";
 import type { ConfigMap } from "../object-types.ts";
 import { CorefileError } from "./corefile.ts";
@@ -11,6 +12,11 @@ import { planRemoval } from "./plan-coredns.ts";
 import { isWrittenByEks, RKE2_CONFIG_MAP, showConfigMap } from "./platforms.ts";
 import { type ConfigFile, readConfiguration, textOf } from "./server-blocks.ts";
 
+interface Removal {
+  readonly changes: readonly DnsChange[];
+  readonly warnings: readonly string[];
+}
+
 /** The uninstall Job of the chart may read only these ConfigMaps. */
 const USUAL_NAMES = ["coredns", "coredns-custom", RKE2_CONFIG_MAP];
 
@@ -20,16 +26,12 @@ const USUAL_NAMES = ["coredns", "coredns-custom", RKE2_CONFIG_MAP];
  * @returns warnings
  */
 export async function removeForwarding(api: ObjectApi, namespace: string): Promise<readonly string[]> {
-  const effect = "a block for the daemon may stay in the cluster's DNS";
+  const leaveToUser = (error: unknown) => [`Remove the block yourself. ${messageOf(error)}`];
+  const plans = await planRemovals(api, namespace).catch((error: unknown): readonly Removal[] => {
+    if (!isForbidden(error)) throw error;
+    return [{ changes: [], warnings: leaveToUser(error) }];
+  });
   try {
-    const address = await api.unlessForbidden(readDaemonAddress(api, namespace), effect);
-    const settings = await api.unlessForbidden(readDnsSettings(api, namespace), effect);
-    const zones = settings?.zones ?? DNS_SETTINGS.zones.fallback;
-    const plans = (await listConfigMaps(api, address)).flatMap((configMap) =>
-      Object.keys(configMap.data ?? {})
-        .filter((key) => /corefile|\.server$/i.test(key))
-        .map((key) => planFileRemoval({ configMap, key }, zones, address)),
-    );
     await applyDnsChanges(
       api,
       plans.flatMap(({ changes }) => changes),
@@ -37,15 +39,27 @@ export async function removeForwarding(api: ObjectApi, namespace: string): Promi
     return plans.flatMap(({ warnings }) => warnings);
   } catch (error) {
     if (!(error instanceof DaemonError && error.code === "API_REFUSED")) throw error;
-    return [`Remove the block yourself. ${error.message}`];
+    return leaveToUser(error);
   }
+}
+
+async function planRemovals(api: ObjectApi, namespace: string): Promise<readonly Removal[]> {
+  const effect = "a block for the daemon may stay in the cluster's DNS";
+  const address = await api.unlessForbidden(readDaemonAddress(api, namespace), effect);
+  const settings = await api.unlessForbidden(readDnsSettings(api, namespace), effect);
+  const zones = settings?.zones ?? DNS_SETTINGS.zones.fallback;
+  return (await listConfigMaps(api, address)).flatMap((configMap) =>
+    Object.keys(configMap.data ?? {})
+      .filter((key) => /corefile|\.server$/i.test(key))
+      .map((key) => planFileRemoval({ configMap, key }, zones, address)),
+  );
 }
 
 export function planFileRemoval(
   file: ConfigFile,
   zones: readonly string[],
   address: string | undefined,
-): { readonly changes: readonly DnsChange[]; readonly warnings: readonly string[] } {
+): Removal {
   const { configMap, key } = file;
   const stays = `${showConfigMap(configMap)} has settings for ${zones.join(", ")} that install did not add: they stay`;
   try {
