@@ -62,11 +62,14 @@ async function queryOthers(
   for (const [at, result] of results.entries()) {
     const replica = running[at]!;
     // Unlike a pod, a local process stays listed after it has ended.
-    const hasEnded = !areConnected && replica.origin !== undefined;
+    const hasEnded = replica.origin !== undefined;
     if (result.status === "fulfilled") others.push({ replica, status: result.value });
-    else if (!hasEnded) {
+    else if (areConnected) {
       const message = `The paths from ${placeOf(replica)} are unknown, because its replica does not answer (${messageOf(result.reason)})`;
       unknown.push(problemOf("PathNotVerified", self.cluster, message));
+    } else if (!hasEnded) {
+      const message = `Replica ${nameAndNodeOf(replica)} responds neither to ${self.replica.name} nor to this command (${messageOf(result.reason)})`;
+      unknown.push(problemOf("LeaderNotConnected", self.cluster, message));
     }
   }
   return { others, unknown };
@@ -79,8 +82,7 @@ function followerProblems({ replica, status }: ReplicaStatus, { api }: StatusDoc
     const message = `One replica misses changes, because the Kubernetes API does not answer it: ${status.api.lastError}`;
     found.push(problemOf("WatchUnconfirmed", status.self.cluster, message));
   }
-  const where = replica.node === undefined ? "" : ` on node ${replica.node}`;
-  return found.map((problem) => withSentence(problem, `Reported by replica ${replica.name}${where}`));
+  return found.map((problem) => withSentence(problem, `Reported by replica ${nameAndNodeOf(replica)}`));
 }
 
 /** Lists each broken path once, with the nodes that have lost it. A follower also reports a path that only the leader has lost. */
@@ -140,6 +142,10 @@ function responsesFrom(peer: string, { peers }: StatusDocument): readonly boolea
 function withSentence(problem: Problem, sentence: string): Problem {
   const brief = problem.brief && { brief: `${problem.brief}. ${sentence}` };
   return { ...problem, message: `${problem.message}. ${sentence}`, ...brief };
+}
+
+function nameAndNodeOf({ name, node }: ReplicaStatus["replica"]): string {
+  return node === undefined ? name : `${name} on node ${node}`;
 }
 
 function placeOf({ name, node }: ReplicaStatus["replica"]): string {

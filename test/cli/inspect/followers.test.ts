@@ -44,7 +44,12 @@ test("status warns if only a follower has lost its API server", async () => {
 
 test("status is not healthy if a ready follower responds neither to the leader nor to the command", async () => {
   await using _ = await fakeCluster({ leader: replicaWith("leader"), second: undefined });
-  await expectCommand("status", 1, /replica second are unknown/);
+  await expectCommand(
+    "status",
+    1,
+    /! LeaderNotConnected.*Replica second responds neither/,
+    /check the pod network of both nodes/,
+  );
 });
 
 test("status does not wait for a disconnected follower while a node is down", async () => {
