@@ -42,13 +42,15 @@ export class DaemonClient implements AsyncDisposable {
   readonly #options: DaemonClientOptions;
   /** Port forwardings by `pod:port`. */
   readonly #tunnels = new Map<string, Promise<KubectlServer>>();
+  /** Ends the requests that a command no longer waits for. A tunnel that they opened later would keep the process alive. */
+  readonly #closed = new AbortController();
   #lastAnswering: Replica | undefined;
   /** Undefined if the last call of `get` has not listed the replicas. */
   #justListed: readonly Replica[] | undefined;
 
   constructor(kubectl: Kubectl, options: DaemonClientOptions) {
     this.kubectl = kubectl;
-    this.#options = options;
+    this.#options = { ...options, signal: AbortSignal.any([options.signal, this.#closed.signal]) };
   }
 
   get context(): string {
@@ -174,6 +176,7 @@ export class DaemonClient implements AsyncDisposable {
   async getFrom(replica: Replica, path: string, options: RequestOptions = {}): Promise<HttpResponse> {
     const { port = this.#options.statusPort, headers } = options;
     const { name, origin, isRunning } = replica;
+    this.#closed.signal.throwIfAborted();
     if (!isRunning) throw new DaemonError("API_UNAVAILABLE", podStateText(replica));
     const { timeoutMs, signal } = this.#options;
     let timeout: AbortSignal | undefined;
@@ -189,6 +192,7 @@ export class DaemonClient implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#closed.abort();
     await Promise.all([...this.#tunnels.keys()].map((key) => this.#close(key)));
   }
 

@@ -33,6 +33,13 @@ test("DaemonClient shares one tunnel to the leader, replaces it when it ends, an
   await untilEnded(cluster.tunnels()[1]!);
 });
 
+test("DaemonClient opens no tunnel for a request that is pending when it is closed", async () => {
+  await using cluster = await fakeCluster({ follower: {}, leader: {} });
+  await using client = await openClient();
+  await Promise.all([assert.rejects(client.status(), /aborted/), client[Symbol.asyncDispose]()]);
+  assert.doesNotMatch(cluster.calls(), /port-forward/);
+});
+
 test("DaemonClient uses another replica if the leader does not answer", async () => {
   await using _ = await fakeCluster({ leader: undefined, follower: {} });
   await using client = await openClient();
