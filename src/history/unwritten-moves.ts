@@ -1,6 +1,7 @@
+import { namespaceOf, type ServiceName } from "../model/names.ts";
 import type { ProblemCode } from "../model/problems.ts";
 import { listText } from "../text/printable.ts";
-import { beginsState, type Entry, type ReportedEntry } from "./entry.ts";
+import { beginsState, type Entry, mayOmit, type ReportedEntry } from "./entry.ts";
 
 const MOVED = "Traffic moved";
 
@@ -22,16 +23,29 @@ export function markUnwrittenMoves(entries: readonly ReportedEntry[]): readonly 
   const failures = entries.filter((entry) => DETECTION_MS.has(entry.code) && beginsState(entry));
   return entries.map((move) => {
     const found = move.kind === "move" ? failures.filter((failure) => isDuring(move, failure)) : [];
-    const relevant = found.filter((failure) => move.services.some((each) => affects(failure, move, each)));
-    if (relevant.length === 0) return move;
-    const affected = move.services.filter((each) => relevant.some((failure) => affects(failure, move, each)));
-    const codes = [...new Set(relevant.map(({ code }) => code))].join(", ");
-    const message =
-      affected.length === move.services.length
-        ? `${move.message.replace(MOVED, "Traffic should have moved")}. Writes to Kubernetes failed (${codes})`
-        : `${move.message}. Writes to Kubernetes failed for ${listText(affected)} (${codes})`;
-    return { ...move, message, unwritten: true };
+    const message = correctMessage(move, found);
+    return message === undefined ? move : { ...move, message, unwritten: true };
   });
+}
+
+/** @returns undefined if none of the failures can concern a service of the move */
+function correctMessage(move: Entry, failures: readonly Entry[]): string | undefined {
+  const certain = failures.filter(
+    (failure) => failure.count === 0 || move.services.some((each) => affects(failure, move, each)),
+  );
+  if (certain.length === 0) {
+    const possible = failures.filter((failure) => mayAffect(failure, move));
+    if (possible.length === 0) return undefined;
+    return `${move.message}. Writes to Kubernetes may have failed (${codesText(possible)})`;
+  }
+  const affected = move.services.filter((each) => certain.some((failure) => affects(failure, move, each)));
+  return affected.length === move.services.length
+    ? `${move.message.replace(MOVED, "Traffic should have moved")}. Writes to Kubernetes failed (${codesText(certain)})`
+    : `${move.message}. Writes to Kubernetes failed for ${listText(affected)} (${codesText(certain)})`;
+}
+
+function codesText(failures: readonly Entry[]): string {
+  return [...new Set(failures.map(({ code }) => code))].join(", ");
 }
 
 function isDuring(move: Entry, { code, atMs, endMs = atMs, lasting }: ReportedEntry): boolean {
@@ -39,6 +53,12 @@ function isDuring(move: Entry, { code, atMs, endMs = atMs, lasting }: ReportedEn
   return move.atMs >= atMs - DETECTION_MS.get(code)! && (lasting || move.atMs < endMs) && isBeforeNextMove;
 }
 
-function affects(failure: Entry, move: Entry, service: Entry["services"][number]): boolean {
+function affects(failure: Entry, move: Entry, service: ServiceName): boolean {
   return failure.count === 0 || (failure.attached === move.attached && failure.services.includes(service));
+}
+
+/** Large entries omit names. In a report on a service that it omits, a move has no names at all. */
+function mayAffect(failure: Entry, { attached, services }: Entry): boolean {
+  if (failure.attached !== attached) return false;
+  return services.length === 0 || services.some((each) => mayOmit(failure, namespaceOf(each)));
 }

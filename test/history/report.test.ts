@@ -44,6 +44,25 @@ test("a report on one service says if a large entry may include it, and leaves o
   assert.deepEqual(linesOf("team9/s999"), ["! 1000 services, perhaps including team9/s999"]);
 });
 
+test("a failed write is also reported for a service that large entries do not list", () => {
+  const scope = "team9/s999";
+  const messageOf = (changes: readonly Change[]): string =>
+    documentOf(changes, 70_000, { scope }).entries[0]!.message;
+  const outage: Change = {
+    kind: "problem",
+    code: "ApiUnavailable",
+    level: "critical",
+    message: "",
+    atMs: 5_000,
+  };
+  const refusals = many(0, "warning").map(({ service }) => ({ ...outage, code: "ImportRefused", service }));
+  assert.match(messageOf([...many(0, "warning"), outage]), /should have moved.*ApiUnavailable/);
+  for (const moves of [many(0, "warning"), [change(scope, 0)]]) {
+    assert.match(messageOf([...moves, ...refusals]), /may have failed \(ImportRefused/);
+    assert.doesNotMatch(messageOf([...moves, refusals[0]!]), /failed/);
+  }
+});
+
 test("an old, large entry is reported while one service that it does not list has not returned", () => {
   const away = many(0, "warning");
   const history = record([...away, ...many(60_000, "ok").slice(0, -1)]);

@@ -75,7 +75,8 @@ export class HistoryStore {
   }
 
   get error(): string | undefined {
-    return this.#errors.get("read") ?? this.#errors.get("write");
+    // A former leader does not repeat its failed write, so that error would never end.
+    return this.#errors.get("read") ?? (this.#mustWrite ? this.#errors.get("write") : undefined);
   }
 
   /** @param untilMs all changes before this time have now been added */

@@ -151,6 +151,18 @@ test("without the permission, the history stays in memory and says so, until the
   assert.match(JSON.stringify(east.api.get(LEASES, HISTORY_KEY)), /west has recovered/);
 });
 
+test("a former leader does not keep reporting its failed write", async () => {
+  await using east = new RecordingCluster();
+  east.api.fault = ({ resource, verb }) =>
+    resource === LEASES && verb !== "get" ? status(500, "", "broken") : undefined;
+  const [first, second] = [await east.start(), await east.start()];
+  assert.match((await first.recorder.report({})).notStored!, /Cannot write/);
+  east.api.fault = () => undefined;
+  east.lead(second);
+  await east.pass(10);
+  assert.equal((await first.recorder.report({})).notStored, undefined);
+});
+
 test("a running daemon restores a damaged history, and a new one reports the loss", async () => {
   await using east = new RecordingCluster();
   const first = await east.start();
