@@ -93,7 +93,7 @@ async function handOver(demo: Demo, change: Handover["change"], round: number): 
 async function shutDown({ api, daemon }: RunningCluster): Promise<void> {
   const released = Promise.withResolvers<void>();
   using _subscription = api.storage.subscribe(LEASES, ({ object }) => {
-    if (!object.spec?.holderIdentity) released.resolve();
+    if (object.metadata.name === "causeway-sequencer" && !object.spec?.holderIdentity) released.resolve();
   });
   daemon.kill("SIGTERM");
   await released.promise;

@@ -228,7 +228,8 @@ describe("a daemon", () => {
     let releasedAfterMs = Number.POSITIVE_INFINITY; // On a busy machine, the Lease can expire instead.
     using _subscription = east.api.storage.subscribe(undefined, ({ object }: ObjectEvent) => {
       const { spec } = object as { spec?: { holderIdentity?: string } };
-      if (object.kind === "Lease" && !spec?.holderIdentity) releasedAfterMs = performance.now() - stoppedMs;
+      if (object.metadata.name === "causeway-sequencer" && !spec?.holderIdentity)
+        releasedAfterMs = performance.now() - stoppedMs;
     });
     east.daemon.kill("SIGTERM");
     let count = 0;
