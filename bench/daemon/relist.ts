@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { fileURLToPath } from "node:url";
+import type { DiscoveryV1Api as DiscoveryApi, V1EndpointSliceList } from "@kubernetes/client-node";
 import { pino } from "pino";
 import { createAuthority } from "../../src/certificates/authority.ts";
 import { connectKubernetes } from "../../src/kubernetes/client/client.ts";
@@ -40,7 +41,7 @@ async function main(): Promise<void> {
   const [role = "all", argument = ""] = process.argv.slice(2);
   if (role === "server") await serve(Number(argument));
   else if (role === "causeway") await measureOurs(argument);
-  else if (role === "informer") await measureInformer(argument);
+  else if (role === "informer" || role === "paged") await measureInformer(argument, role === "paged");
   else await runAll(Number(role) || 20_000);
 }
 
@@ -53,7 +54,7 @@ async function runAll(slices: number): Promise<void> {
     await writeFile(kubeconfig, config);
     console.log(`${slices} slices of 10 endpoints, ${listMb.toFixed(0)} MB of JSON; ${process.version}`);
     console.log(row("", ["s", "block CPU ms", "block ms", "peak RSS MB", "heap kept MB"]));
-    for (const role of ["causeway", "informer"]) {
+    for (const role of ["causeway", "informer", "paged"]) {
       const client = start(role, kubeconfig);
       client.on("message", (measured: Measured) => print(measured));
       await once(client, "exit");
@@ -135,19 +136,31 @@ async function measureOurs(kubeconfig: string): Promise<void> {
   relisted(heapBefore);
 }
 
-async function measureInformer(kubeconfig: string): Promise<void> {
+async function measureInformer(kubeconfig: string, isPaged: boolean): Promise<void> {
   const { DiscoveryV1Api, KubeConfig, makeInformer } = await import("@kubernetes/client-node");
   const config = new KubeConfig();
   config.loadFromFile(kubeconfig);
   const api = config.makeApiClient(DiscoveryV1Api);
   const heapBefore = heapUsed();
-  const listed = measure("client-node informer");
-  const informer = makeInformer(config, LISTED, () => api.listEndpointSliceForAllNamespaces());
+  const listed = measure(isPaged ? "client-node, in pages" : "client-node informer");
+  const informer = makeInformer(config, LISTED, () =>
+    isPaged ? listInPages(api) : api.listEndpointSliceForAllNamespaces(),
+  );
   informer.on("error", () => {});
   await informer.start();
   listed(heapBefore);
   await informer.stop();
   process.exit();
+}
+
+async function listInPages(api: DiscoveryApi): Promise<V1EndpointSliceList> {
+  let page = await api.listEndpointSliceForAllNamespaces({ limit: PAGE });
+  const { items } = page;
+  while (page.metadata?._continue) {
+    page = await api.listEndpointSliceForAllNamespaces({ limit: PAGE, _continue: page.metadata._continue });
+    items.push(...page.items);
+  }
+  return { ...page, items };
 }
 
 /** Serves the list, whole or in pages, and watches without events. A POST request expires all watches. */
