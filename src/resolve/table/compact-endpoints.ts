@@ -88,12 +88,13 @@ function canBePacked({
   listed,
   failure,
   failedPorts,
+  isCovered,
   demotions,
   srv,
   duplicates,
 }: ImportedEndpoint): boolean {
-  const isDefault = (failure ?? failedPorts ?? demotions ?? srv ?? duplicates) === undefined;
-  return isDefault && listed === endpoint.ready && endpoint.hostname === undefined;
+  const isDefault = (failure ?? failedPorts ?? isCovered ?? demotions ?? srv ?? duplicates) === undefined;
+  return isDefault && listed === endpoint.ready && (endpoint.hostname ?? endpoint.isNodeDown) === undefined;
 }
 
 function createEndpoints(this: PackedCluster): readonly ImportedEndpoint[] {
