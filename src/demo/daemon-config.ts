@@ -28,6 +28,8 @@ export interface ExtraSettings {
   readonly outside?: object;
   /** The settings `externalAddresses` of each cluster. */
   readonly externalAddresses?: object;
+  /** The setting `trust` of each cluster. */
+  readonly trust?: readonly object[];
   readonly log?: { readonly level?: string };
   readonly tracing?: { readonly endpoint: string; readonly sample: number };
   /** Returns the port of `xds.listen` for a replica. Default: xDS is off. */
@@ -80,6 +82,7 @@ export function daemonConfig(
     ...(extra.outside && { outside: extra.outside }),
     ...(extra.externalAddresses && { externalAddresses: extra.externalAddresses }),
     ...(extra.xdsPortOf && { xds: { listen: at(extra.xdsPortOf(ports)) } }),
+    ...(extra.trust && { trust: extra.trust }),
     ...(extra.log && { log: extra.log }),
     ...(extra.tracing && { tracing: extra.tracing }),
     ...(extra.networks?.[id] && { network: extra.networks[id] }),

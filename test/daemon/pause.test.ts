@@ -109,3 +109,19 @@ test("the forecast for the end of a pause moves no traffic between clusters whos
   await shop.setPause(undefined);
   assert.deepEqual(shop.clustersInUse, [WEST]);
 });
+
+test("during a pause, a drain does not end the hold of an earlier outage", async () => {
+  const shop = new Shop();
+  using _ = shop.resolver;
+  await shop.members("connected", 0);
+  await shop.exportCart(EAST, WEST);
+  for (const state of ["unreachable", "connected"] as const) {
+    await shop.members(state, shop.clock.wall());
+    await shop.clock.advance(10_000);
+  }
+  for (const drained of [undefined, WEST, undefined]) {
+    shop.drained = drained;
+    await shop.setPause({ reason: "" });
+    assert.deepEqual(shop.clustersInUse, [EAST]);
+  }
+});

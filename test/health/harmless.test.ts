@@ -222,3 +222,17 @@ test("HealthCheck keeps the traffic on a path that never worked, and reports its
   await staysFor(world, 5_000);
   assert.partialDeepStrictEqual(world.west, { state: "notVerified", servicesInUse: 2, percentInUse: 100 });
 });
+
+test("HealthCheck moves nothing for a few lost packets to the only pod of a node that admits it", async () => {
+  const [open, blocked] = [podsOn([3], 1), podsOn([3], 8, 10)];
+  using world = await startWorld((world) => {
+    world.export("shop/cart", [...CART_PODS, ...open]);
+    world.export("bank/db", blocked);
+  });
+  world.network.fail(among(blocked));
+  await staysFor(world, 20_000);
+  let lost = 0;
+  world.network.fail((address) => among(open)(address) && address.port === 8080 && ++lost <= 5);
+  await staysFor(world, 15_000);
+  assert.ok(lost > 5);
+});

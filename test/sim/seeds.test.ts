@@ -1,3 +1,15 @@
-import { testSeeds } from "./seeds.ts";
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { play, scenarioOf } from "./scenario.ts";
 
-testSeeds(1, 50); // `.ci/run` continues with the next seeds.
+/** `.ci/run` continues with the next seeds. */
+const LAST_SEED = 50;
+
+for (let seed = 1; seed <= LAST_SEED; seed += 1) {
+  test(`clusters break no rule under random faults, and converge afterwards, seed ${seed}`, async () => {
+    const { failure } = play(scenarioOf(seed, {}));
+    assert.ifError(failure);
+    await nextTurn(); // Lets the test runner report each result at once.
+  });
+}

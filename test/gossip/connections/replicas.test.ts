@@ -5,7 +5,7 @@ import type { SignedHead } from "../../../src/wire/frames.ts";
 import { exportState } from "../../sim/world/exports.ts";
 import { Origin } from "../origin.ts";
 import { advanceAlive } from "../scenarios.ts";
-import { EAST, TestCore, type TestCoreOptions, type TestPeer, WEST } from "../test-core.ts";
+import { EAST, NORTH, TestCore, type TestCoreOptions, type TestPeer, WEST } from "../test-core.ts";
 
 const UID = "uid-1";
 /** Replica ids that sort before and after `r1`, the id of the tested replica. */
@@ -326,4 +326,21 @@ test("Peer.restartAnnounced is ignored while another replica of the peer is conn
   assert.equal(east.member(WEST).verdict, "connected");
   second.send(farewell);
   assert.equal(east.member(WEST).verdict, "restarting");
+});
+
+test("a replica introduces two outbound-only clusters, although one is connected only to another replica", () => {
+  const { east, replica } = follower(numbered(4n, 1));
+  east.accept(WEST).greet().fail();
+  const north = east.accept(NORTH);
+  const member = { ...north.hello().member, addresses: [] };
+  north.greet({ member }).received();
+  const west = new Origin(WEST);
+  west.store.setMember({ ...member, cluster: WEST, instanceUid: west.instanceUid });
+  west.flush();
+  replica.send({ kind: "trust", certificates: [west.head().certificate] }, west.snapshot());
+  advanceAlive(east, [north, replica], 500);
+  assert.partialDeepStrictEqual(
+    north.receivedOf("ack").flatMap(({ held }) => held),
+    [{ log: west.log }],
+  );
 });

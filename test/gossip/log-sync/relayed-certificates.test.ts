@@ -50,3 +50,12 @@ test("a relay sends a certificate that is newer than the peer's copy", () => {
   change();
   assert.deepEqual(request(held), ["trust", "delta"]);
 });
+
+test("a relay sends a change that arrived while the peer was receiving the log", () => {
+  const { north, log, change, request } = startRelay();
+  const { held } = log;
+  request(undefined);
+  change();
+  north.send({ kind: "ack", held: [held] });
+  assert.deepEqual(kindsSentTo(north), ["delta"]);
+});

@@ -5,6 +5,7 @@ import { encodeFrame } from "../../../src/wire/encode-frame.ts";
 import { type Delta, NO_WANT } from "../../../src/wire/frames.ts";
 import { exportState } from "../../sim/world/exports.ts";
 import { Origin } from "../origin.ts";
+import { timeUntil } from "../scenarios.ts";
 import { EAST, TestCore, type TestCoreOptions, type TestPeer, WEST } from "../test-core.ts";
 
 const LIMITS = { bulkBytes: 4_000, chunkBytes: 1_000 };
@@ -236,4 +237,16 @@ test("BulkStream closes if the first frame is too large for a hello", () => {
   const unknown = Buffer.concat([Buffer.from([0xfa, 0x06, 0xac, 0x02]), Buffer.alloc(300)]); // Field 111, 300 bytes.
   east.handle({ kind: "frame", link: bulk.link, bytes: Buffer.concat([greeting, unknown]) });
   assert.ok(east.closed.has(bulk.link));
+});
+
+test("a bulk stream without a session postpones the verdict, as any attempt to connect does", () => {
+  const control = new TestCore();
+  control.accept(WEST).greet().fail();
+  const verdictMs = timeUntil(control, "unreachable");
+  const east = new TestCore();
+  const west = east.accept(WEST).greet();
+  west.fail();
+  east.advance(verdictMs - 100);
+  greetBulk(east.acceptBulk(west));
+  assert.ok(timeUntil(east, "unreachable") >= 500);
 });

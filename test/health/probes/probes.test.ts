@@ -338,6 +338,25 @@ describe("probes of a cluster that gossip has lost", () => {
     assert.deepEqual([changed, world.check.healthOf(CART, WEST).probeResult], [[CART, CART], undefined]);
   });
 
+  test("have the service resolved again when the path breaks", async () => {
+    const changed: ServiceName[] = [];
+    using world = new World({ onServicesChanged: (services) => changed.push(...services) });
+    // Only the handshakes with another service show the broken path.
+    world.export("bank/db", podsOn([3], 2));
+    const failover = wishes({ rules: { probe: { ...PROBE, intervalMs: 60_000 } } });
+    world.export("shop/cart", CART_PODS, { record: { forbidsHandshakes: true }, setting: { failover } });
+    await world.run(15_100);
+    world.setPeer(WEST, "unreachable");
+    await world.run(5_000);
+    world.network.fail(inWest);
+    await timeUntil(world, () => {
+      const hasEnded = world.check.healthOf(CART, WEST).probeResult === undefined;
+      if (!hasEnded) changed.length = 0;
+      return hasEnded;
+    });
+    assert.ok(changed.includes(CART));
+  });
+
   test("do not delay the conclusion from handshakes", async () => {
     using world = await start({}, { intervalMs: 60_000 });
     world.setPeer(WEST, "unreachable");

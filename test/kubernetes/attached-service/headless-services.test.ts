@@ -292,6 +292,27 @@ test("a contested name is reported only while it lasts, and the remote pod gets 
   assert.deepEqual(world.kubernetes.warnings(), []);
 });
 
+test("a name that is contested again is not reported at once", async () => {
+  await using world = await stretched(ALL_PODS);
+  exportFrom(world, WEST, [pod("db-0", IN_WEST)]);
+  assert.match(await problemsOf(world), /the same name/);
+  setOwnPods(world);
+  await world.settle();
+  setOwnPods(world, pod("db-0", OWN));
+  await world.settle();
+  assert.deepEqual(world.kubernetes.warnings(), []);
+  assert.match(await problemsOf(world), /the same name/);
+});
+
+test("all-pods keeps an IP family that only a newer export has", async () => {
+  await using world = await stretched(ALL_PODS);
+  putService(world, ALL_PODS, { selector: {}, ipFamilies: ["IPv4", "IPv6"] }, "peers");
+  exportFrom(world, NORTH, [pod("db-2", IN_NORTH), pod("db-2", "fd00::31")], {
+    ipFamilies: ["IPv4", "IPv6"],
+  });
+  assert.deepEqual(await recordsOf(world, "peers"), [...ALL_NAMES, "db-2 fd00::31"]);
+});
+
 test("all-pods writes no host name that is made from an address", async () => {
   await using world = await stretched(ALL_PODS);
   putService(world, ALL_PODS, { selector: {}, ipFamilies: ["IPv4", "IPv6"] }, "peers");

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listEndangered } from "../../../src/cli/inspect/forecast.ts";
 import { attachedState } from "../../../src/http/page/attached-rows.ts";
+import type { Finding } from "../../../src/model/health.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
 import { forecastOf } from "../../../src/resolve/forecast/forecast.ts";
@@ -13,7 +14,17 @@ import { withListedPods } from "../../../src/resolve/report/listed-pods.ts";
 import type { LostPart } from "../../../src/resolve/report/losses.ts";
 import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
-import { CART, EAST, HTTP, makeEndpoint, makeInput, makeState, presentOf, WEST } from "../builders.ts";
+import {
+  CART,
+  EAST,
+  HTTP,
+  makeEndpoint,
+  makeInput,
+  makeState,
+  presentOf,
+  WEST,
+  wishes,
+} from "../builders.ts";
 import { following, promotionOf } from "../term-builders.ts";
 import { cart, describe } from "./fixture.ts";
 
@@ -74,6 +85,15 @@ test("attachImport gives a standby's pods no names with all-pods, and reports th
     describe(DB, EXPORTS, { terms: following(promotionOf(cluster, 1)) });
   assert.equal(withPrimary(EAST), "traffic goes to east");
   assert.match(withPrimary(WEST), /^traffic goes to east 50 %, west 50 %\nSecondPrimary: /);
+});
+
+test("attachImport reports a listed pod that is silent, but not one that only waits for its hold", () => {
+  const withFinding = (finding: Finding) => {
+    const healthIn = (cluster: ClusterId) => (cluster === WEST ? { findingsOf: () => [finding] } : {});
+    return describe(DB, EXPORTS, { failover: wishes({ healthIn }) });
+  };
+  assert.match(withFinding({ cause: "silent" }), /FailedPodsListed/);
+  assert.doesNotMatch(withFinding({ cause: "silent", isRecovering: true }), /FailedPodsListed/);
 });
 
 test("attachedState does not call the remote pods of all-pods a failover", () => {

@@ -347,3 +347,13 @@ test("planAttachedSlices names and labels slices for the Service, with its port 
   assert.deepEqual(slice!.ports, [{ name: "web", protocol: "TCP", port: 8080 }]);
   assert.partialDeepStrictEqual(slice!.labels, { "kubernetes.io/service-name": "front" });
 });
+
+test("attachImport avoids an unreachable cluster, although the import needs it for another port", () => {
+  const ports = [HTTP, { ...HTTP, name: "admin", port: 81 }];
+  const states = [east(OWN), makeState(WEST, { ports }, [makeEndpoint("10.2.0.1", { ports })])];
+  const failover = wishes({ rules: preferring(EAST, WEST) });
+  assert.match(
+    describe(cart(), states, { facts: [silentFor(WEST, 1_000)], failover }),
+    /^traffic goes to east(,|$)/,
+  );
+});

@@ -4,7 +4,7 @@ import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import type { ImportedCluster, ImportedEndpoint } from "../../../src/model/imported-service.ts";
 import { countForMinReady, observe } from "../../../src/resolve/return/observe-pods.ts";
 import type { Candidate } from "../../../src/resolve/selection/plan.ts";
-import { NORTH } from "../builders.ts";
+import { CART, NORTH } from "../builders.ts";
 import { makeCandidate, makeCluster, parsePods } from "./builders.ts";
 
 const UNREACHABLE = { eligibility: { kind: "unreachable", sinceMs: 0 } } as const;
@@ -109,4 +109,12 @@ test("countForMinReady counts what only the health check has left out, while one
   assert.equal(count(withMarks(dead, dead)), 0);
   assert.deepEqual([count(clusterOf("rrnf")), count(clusterOf("3/4"))], [2, 3]);
   for (const more of [UNREACHABLE, HELD, { weight: 0 }]) assert.equal(count(clusterOf("rr"), more), 0);
+});
+
+test("after a restart, observe does not count the pods that a cluster got during its outage as failed", () => {
+  const candidate = makeCandidate(makeCluster("rrrrr"), UNREACHABLE);
+  const { cluster } = candidate.imported;
+  const size = { cluster, service: CART, view: "import", phase: "steady", pods: 2 } as const;
+  const input = { last: [], nowMs: 0, wallOffsetMs: 0, stored: new Map([[cluster, size]]) };
+  assert.equal(observe(candidate, false, DEFAULT_RULES, input).failed, 2);
 });

@@ -64,10 +64,10 @@ export function hasFullStores(seed: number, only?: WorldName): boolean {
   return (only ?? "terms") === "terms" && drawSetup(seededRandom(`terms ${seed}`)).hasFullStores;
 }
 
-/** Plays the world `writes` on kube-proxy, with all troubles of other controllers or with none. */
-export async function playWrites(seed: number, hasTroubles: boolean): Promise<void> {
+/** Plays the world `writes` on kube-proxy, with all troubles of other controllers. */
+export async function playWithTroubles(seed: number): Promise<void> {
   using _ = replaceRealTime(seed);
-  await play(seed, new FailoverWorld(`failover ${seed}`, "kube-proxy", Number(hasTroubles)), STEPS);
+  await play(seed, new FailoverWorld(`failover ${seed}`, "kube-proxy", 1), STEPS);
 }
 
 /** Each data plane gets even and odd seeds: see {@link replaceRealTime}. */

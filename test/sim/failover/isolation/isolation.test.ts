@@ -150,3 +150,12 @@ test("PathBroken stays after a restart while Freeze sends all requests over that
     "it ends when the pods respond",
   );
 });
+
+test("Freeze survives a restart at which gossip has returned, but not the path", async () => {
+  await using scene = await open();
+  await isolate(scene, 10);
+  scene.heal([THIRD]);
+  await scene.run(10, scene.assertFrozen);
+  await scene.restart();
+  await scene.run(5, scene.assertFrozen);
+});

@@ -56,15 +56,28 @@ interface Variant {
 }
 
 /** @returns how often each law has been applied */
-export async function checkLaws(seed: number): Promise<ReadonlyMap<string, number>> {
+export function checkLaws(seed: number): Promise<ReadonlyMap<string, number>> {
   const random = seededRandom(`laws ${seed}`);
   const start = randomStart(random);
   const setup = randomSetup(
     random,
     start.clusters.map(({ id }) => id),
   );
-  const history = { setup, start, steps: randomSteps(random, setup, start, STEPS) };
-  const judge = new Judge(seed, history);
+  return checkHistory(
+    `seed ${seed}`,
+    { setup, start, steps: randomSteps(random, setup, start, STEPS) },
+    random,
+  );
+}
+
+/** Like {@link checkLaws}, for a given history. */
+export async function checkHistory(
+  name: string,
+  history: History,
+  random: Random,
+): Promise<ReadonlyMap<string, number>> {
+  const { setup } = history;
+  const judge = new Judge(name, history);
   const base = await checkForecasts(history, judge);
   for (const [at, moments] of base.entries()) {
     const { loses, prediction } = moments.step;
@@ -91,11 +104,11 @@ export async function checkLaws(seed: number): Promise<ReadonlyMap<string, numbe
 
 class Judge {
   readonly counts = new Map<string, number>();
-  readonly #seed: number;
+  readonly #name: string;
   readonly #history: History;
 
-  constructor(seed: number, history: History) {
-    this.#seed = seed;
+  constructor(name: string, history: History) {
+    this.#name = name;
     this.#history = history;
   }
 
@@ -107,7 +120,7 @@ class Judge {
     } catch (cause) {
       const { setup, start, steps } = this.#history;
       const lines = [
-        `seed ${this.#seed}, step ${at + 1}: the law "${law}" is broken: ${messageOf(cause)}`,
+        `${this.#name}, step ${at + 1}: the law "${law}" is broken: ${messageOf(cause)}`,
         JSON.stringify(setup),
         ...start.clusters.map((cluster) => JSON.stringify({ ...cluster, pods: undefined })),
         `start: ${describeState(start)}`,
