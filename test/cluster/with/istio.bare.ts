@@ -3,13 +3,18 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { parse } from "yaml";
-import { IMAGE } from "../harness/images.ts";
-import { ORDERS, Shell, startShop } from "../install/user.ts";
+import { ORDERS, Shell } from "../install/user.ts";
 import { log } from "../log.ts";
-import { buildProgram, downloadModule, ISTIOD_MODULE } from "../programs/build.ts";
+import { buildProgram } from "../programs/build.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
 import { isOf } from "../support/traffic.ts";
-import { requestIstiod, sidecarConfig, startIstiod, writeNodeKubeconfig } from "./istiod.ts";
+import {
+  installBesideIstio,
+  requestIstiod,
+  sidecarConfig,
+  startIstiod,
+  writeNodeKubeconfig,
+} from "./istiod.ts";
 import { expectResponse, statusOf, stepsOf, untilPasses } from "./pages.ts";
 
 const HTTP = `outbound|80||${ORDERS}`;
@@ -24,12 +29,7 @@ const program = await buildProgram("istiod", undefined, log, new AbortController
 let istiod: AsyncDisposable | undefined;
 
 before(async () => {
-  const istio = await downloadModule("istio.io/istio", ISTIOD_MODULE);
-  await east.kubectl.ok("create -f", [`${istio}/manifests/charts/base/files/crd-all.gen.yaml`]);
-  await east.kubectl.ok("create namespace istio-system");
-  await Promise.all([east, west].map((each) => shell.run(`causeway install --image ${IMAGE}`, each)));
-  await shell.run("causeway join --contexts east,west");
-  await startShop(shell, west, east);
+  await installBesideIstio(shell, east, west);
   await shell.run(`${ADD_PORT}; kubectl apply -f deploy/with/istio/orders-export.yaml`, west);
   istiod = await startIstiod(program, east);
 });
@@ -145,6 +145,57 @@ test("a FailoverPolicy and a drain move the traffic of a sidecar", async () => {
   await expectPods(HTTP, east);
   await east.kubectl.ok('patch csm east --type merge -p {"spec":{"drain":{"reason":"test"}}}');
   await expectPods(HTTP, west);
+});
+
+test("a sidecar uses mutual TLS for the added endpoints of a Service only with the page's rule", async (t) => {
+  const [withIp, headless] = [
+    "outbound|80||orders.shop.svc.cluster.local",
+    "outbound|8080||peers.shop.svc.cluster.local",
+  ];
+  const identityAt = async (name: string) => {
+    const cluster =
+      (await sidecarConfig(east, [withIp])).find((each) => each.name === name) ?? assert.fail(`no ${name}`);
+    return /spiffe:[^"]+/.exec(JSON.stringify(cluster.transportSocket ?? {}))?.[0];
+  };
+  const expectIdentity = (name: string, expected: string | undefined) =>
+    untilPasses(`the TLS of ${name}`, async () => assert.equal(await identityAt(name), expected));
+  const identity = "spiffe://cluster.local/ns/shop/sa/default";
+  // The injector gives this label to pods with a sidecar.
+  await east.kubectl.ok(
+    "-n shop label pods -l app.kubernetes.io/name=orders security.istio.io/tlsMode=istio",
+  );
+  const peers = {
+    apiVersion: "v1",
+    kind: "Service",
+    metadata: { name: "peers" },
+    spec: {
+      clusterIP: "None",
+      selector: { "app.kubernetes.io/name": "orders" },
+      ports: [{ name: "http", port: 8080 }],
+    },
+  };
+  await east.create("/api/v1/namespaces/shop/services", peers);
+  await expectIdentity(headless, identity);
+
+  // East is drained, so both Services use the pods of west.
+  await east.kubectl.ok(
+    "-n shop annotate services orders peers causeway.dev/attach=orders causeway.dev/attach-mode=local-first",
+  );
+  t.after(() =>
+    east.kubectl.ok("-n shop annotate services orders peers causeway.dev/attach- causeway.dev/attach-mode-"),
+  );
+  await untilPasses("the added endpoints", async () => {
+    const found = (await endpointsOf(withIp)).map(({ cluster, isMutualTls }) => `${cluster} ${isMutualTls}`);
+    assert.deepEqual(new Set(found), new Set(["east true", "west false"]));
+  });
+  for (const name of [withIp, headless]) await expectIdentity(name, undefined);
+
+  await shell.run(stepsOf("istio", "Attached Services"), east);
+  await shell.run(
+    "sed s/orders/peers/ deploy/with/istio/attached-mutual-tls.yaml | kubectl apply -f -",
+    east,
+  );
+  for (const name of [withIp, headless]) await expectIdentity(name, identity);
 });
 
 test("an istiod that sees all clusters has the addresses of causeway status, and ignores the drain", async () => {

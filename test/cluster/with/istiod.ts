@@ -1,8 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { IMAGE } from "../harness/images.ts";
 import { kubeconfig } from "../harness/kubeconfig.ts";
 import { ManagedProcess } from "../harness/processes.ts";
+import { type Shell, startShop } from "../install/user.ts";
 import { log } from "../log.ts";
+import { downloadModule, ISTIOD_MODULE } from "../programs/build.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
 
 /** These addresses are in the network namespace of a node, so their ports are free. */
@@ -13,6 +16,8 @@ const XDS = "127.0.0.1:15010";
 export interface EnvoyResource {
   readonly name?: string;
   readonly clusterName?: string;
+  /** The TLS for all endpoints of a cluster. Absent if each endpoint decides. */
+  readonly transportSocket?: object;
   readonly virtualHosts?: readonly { readonly domains: readonly string[] }[];
   readonly endpoints?: readonly {
     readonly locality?: { readonly region: string; readonly zone: string };
@@ -27,6 +32,16 @@ export interface EnvoyResource {
       readonly metadata: { readonly filterMetadata: Readonly<Record<string, { readonly tlsMode?: string }>> };
     }[];
   }[];
+}
+
+/** Installs Causeway in both clusters, Istio's CRDs and the pod `client` in east, and `orders` in west. */
+export async function installBesideIstio(shell: Shell, east: TestCluster, west: TestCluster): Promise<void> {
+  const istio = await downloadModule("istio.io/istio", ISTIOD_MODULE);
+  await east.kubectl.ok("create -f", [`${istio}/manifests/charts/base/files/crd-all.gen.yaml`]);
+  await east.kubectl.ok("create namespace istio-system");
+  await Promise.all([east, west].map((each) => shell.run(`causeway install --image ${IMAGE}`, each)));
+  await shell.run("causeway join --contexts east,west");
+  await startShop(shell, west, east);
 }
 
 /** Writes an administrator's kubeconfig that works on the nodes. @returns its path */
