@@ -1,6 +1,6 @@
 import { Readable } from "node:stream";
 import { isServiceName, type ServiceName } from "../../model/names.ts";
-import { oneLine, type Session } from "../common/session.ts";
+import type { Session } from "../common/session.ts";
 import { conditionOf, type ImportView, readImports } from "../inspect/namespace-objects.ts";
 import { checkAddresses } from "./addresses.ts";
 import {
@@ -11,6 +11,7 @@ import {
   NO_PACKETS,
   type Outcome,
   retry,
+  type Success,
   skipped,
   type TestName,
 } from "./cases.ts";
@@ -34,7 +35,7 @@ export async function testImports(
   const deadlineMs = performance.now() + Math.min(session.options.waitTimeoutMs, NEW_POD_MS);
 
   const outcomeOf = async (service: ServiceName, imported: ImportView): Promise<Outcome> => {
-    const attempt = (check: () => Promise<string>) =>
+    const attempt = (check: () => Promise<string | Success>) =>
       retry(
         session,
         () => check().catch((cause: unknown) => Promise.reject(withCause(imported, cause))),
@@ -53,8 +54,11 @@ export async function testImports(
     const accepted = new Set<string>();
     return attempt(async () => {
       const addresses = await checkAddresses(running, imported, accepted);
-      await packets.dial(service, port).catch(failWithAdvice);
-      return `port ${port} accepted a connection; ${addresses.text}`;
+      await packets.dial(service, port).catch((cause: unknown) => failWithAdvice(cause, probe));
+      const untested = await running.proxyCheck?.findUntested(addresses.reached ?? []);
+      const outage = untested && findOutage(imported);
+      if (outage !== undefined) throw new Error(outage);
+      return untested ?? `port ${port} accepted a connection; ${addresses.text}`;
     });
   };
   const caseOf = async (imported: ImportView): Promise<CaseResult> => {
@@ -73,9 +77,13 @@ export async function testImports(
 }
 
 /** Prefers the cause that the ServiceImport reports to the symptom. */
-function withCause(imported: ImportView, symptom: unknown): Error {
-  const known = [conditionOf(imported, "Ready"), conditionOf(imported, "EndpointsAvailable")].find(
+function withCause(imported: ImportView, symptom: unknown): unknown {
+  const outage = findOutage(imported);
+  return outage === undefined ? symptom : new Error(outage, { cause: symptom });
+}
+
+function findOutage(imported: ImportView): string | undefined {
+  return [conditionOf(imported, "Ready"), conditionOf(imported, "EndpointsAvailable")].find(
     (condition) => condition?.status === "False",
-  );
-  return new Error(known?.message ?? oneLine(symptom), { cause: symptom });
+  )?.message;
 }

@@ -73,6 +73,8 @@ function resultOf(cases: readonly CaseResult[]): Pick<Outcome, "result" | "isWar
   if (failed.length > 0) return { result: "failed", message: describe(failed) };
   const warned = cases.filter(({ isWarning }) => isWarning);
   if (warned.length > 0) return { result: "skipped", isWarning: true, message: describe(warned) };
+  const untested = cases.find(({ cause }) => cause === "proxy");
+  if (untested !== undefined) return skipped(untested.message);
   if (passed.length === 0) return skipped("all tests were skipped");
   return { result: "passed", message: `${countText(passed.length, "test")} passed` };
 }

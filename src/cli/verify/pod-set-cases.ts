@@ -8,7 +8,6 @@ import { listText } from "../../text/printable.ts";
 import { oneLine, type Session } from "../common/session.ts";
 import { countText } from "../common/text.ts";
 import { type ListedPod, type PodSet, readPodSet, readPodSets } from "../inspect/pod-sets.ts";
-import { NETWORK_CAUSES } from "./addresses.ts";
 import {
   type CaseResult,
   NEW_POD_MS,
@@ -18,6 +17,7 @@ import {
   skipped,
   type TestName,
 } from "./cases.ts";
+import { NETWORK_CAUSES } from "./mesh.ts";
 import type { RunningProbe } from "./probe.ts";
 import type { ProbeClient } from "./probe-clients.ts";
 import type { Site } from "./sites.ts";
@@ -93,7 +93,7 @@ function listTargets({ service, clusters }: PodSet, from: Site, sites: readonly 
 /** Reads the slices again, because a pod can be replaced while the test waits. */
 async function attempt(
   test: keyof typeof WAIT_MS,
-  { probe, client: { packets } }: RunningProbe,
+  { probe, client: { packets }, proxyCheck }: RunningProbe,
   { service, cluster }: Target,
 ): Promise<Attempt> {
   if (packets === undefined) return skipped(NO_PACKETS);
@@ -102,7 +102,10 @@ async function attempt(
     .filter((pod) => cluster !== undefined && pod.cluster === cluster)
     .sort((a, b) => byText(a.hostname, b.hostname));
   if (pods.length === 0) return skipped("not tested: the Service lists no ready pod there");
-  return test === "dns" ? checkNames(packets, set, pods) : checkPorts(packets, pods);
+  if (test === "dns") return checkNames(packets, set, pods);
+  const ports = await checkPorts(packets, pods);
+  if (ports.result !== "passed") return ports;
+  return (await proxyCheck?.findUntested([{ cluster: cluster!, host: pods[0]!.address }])) ?? ports;
 }
 
 async function checkNames(packets: Packets, set: PodSet, pods: readonly ListedPod[]): Promise<Attempt> {

@@ -7,6 +7,8 @@ import { fields, items, text } from "../../text/json.ts";
 export type Labels = Readonly<Record<string, string>>;
 
 const NAMESPACE_LABEL = "kubernetes.io/metadata.name";
+/** The ports at which the pods of a cluster's DNS listen. OpenShift uses the second. */
+export const DNS_SERVER_PORTS = [53, 5353];
 
 export const INGRESS = { type: "Ingress", rules: "ingress", peers: "from" } as const;
 export const EGRESS = { type: "Egress", rules: "egress", peers: "to" } as const;
@@ -92,5 +94,6 @@ function matchesPort(entry: unknown, connection: Connection): boolean {
   const { protocol = "TCP", port = connection.port, endPort = port } = fields(entry);
   if (protocol !== connection.protocol) return false;
   if (typeof port === "string") return connection.peer.kind !== "otherCluster";
-  return Number(port) <= connection.port && connection.port <= Number(endPort);
+  const numbers = connection.peer.kind === "dnsServer" ? DNS_SERVER_PORTS : [connection.port];
+  return numbers.some((number) => Number(port) <= number && number <= Number(endPort));
 }

@@ -19,6 +19,8 @@ export const CONTROL_PORT = 8081;
 export const PAYLOAD_KIB = 64;
 /** In every version, the response to an unknown instruction begins with these words. */
 export const USAGE_START = "Use /resolve/NAME";
+/** In every version, the response to a connection that timed out begins with these words. */
+export const TIMEOUT_START = "no response within";
 /** The pod ends by itself if the command is killed before it can clean up. */
 const MAX_POD_SECONDS = 3_600;
 
@@ -89,6 +91,19 @@ export function probeObjects(probe: ProbeSpec): readonly KubeObject[] {
     ...exportOf(ownService, server),
     ...(probe.objects === "all" ? [...exportOf(run, serving), policy] : []),
   ];
+}
+
+/**
+ * Admits the pods of the temporary namespace under a default deny for the whole cluster, such as Calico's. It allows everything,
+ * because a narrower policy would block a mesh or an unusual DNS port in all other clusters.
+ */
+export function allowAllPolicy(run: string): KubeObject {
+  return {
+    apiVersion: "networking.k8s.io/v1",
+    kind: "NetworkPolicy",
+    metadata: { name: run, namespace: run, labels: { [RUN_LABEL]: run } },
+    spec: { podSelector: {}, policyTypes: ["Ingress", "Egress"], ingress: [{}], egress: [{}] },
+  };
 }
 
 /** A pod with a `nodeName` is subject only to taints that evict. They are named, because some platforms deny a toleration of all taints. */

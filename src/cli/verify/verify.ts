@@ -13,7 +13,8 @@ import { countText, MARKS } from "../common/text.ts";
 import { type CaseResult, caseName, NEW_POD_MS, runTest, TESTS, type TestName, testPairs } from "./cases.ts";
 import { testImports } from "./import-cases.ts";
 import { junitReport } from "./junit.ts";
-import { checkPolicies } from "./network-policies.ts";
+import { meshNotes } from "./mesh.ts";
+import { checkPolicies, warnOfHiddenDeny } from "./network-policies.ts";
 import { listNodes, testNodes } from "./node-cases.ts";
 import { findPodSets, listMasqueradingWarnings, type PodSets, testPodSets } from "./pod-set-cases.ts";
 import { Probe, type RunningProbe } from "./probe.ts";
@@ -95,10 +96,11 @@ export const command: Command = defineCommand({
     });
 
     const podSets = await findPodSets(values.namespace === undefined ? [] : sites, namespace);
+    const policyRun = { ...options, tests, podSets };
     const { warning, untested } =
       values.namespace === undefined
         ? { warning: [], untested: [TEMPORARY_NAMESPACE] }
-        : await checkPolicies(session, sites, { ...options, tests, podSets });
+        : await checkPolicies(session, sites, policyRun);
     output.progress(...warning);
     output.progress(`Starting a test pod in namespace ${namespace} of each cluster …`);
     let cases: readonly CaseResult[];
@@ -115,9 +117,21 @@ export const command: Command = defineCommand({
     const { passed = [], failed = [], skipped = [] } = Object.groupBy(cases, ({ result }) => result);
     const warned = skipped.filter(({ isWarning }) => isWarning);
     const hasTested = passed.length + warned.length > 0;
-    const health = failed.length > 0 ? "critical" : leftovers.length > 0 || !hasTested ? "warning" : "ok";
+    const isIncomplete = leftovers.length > 0 || cases.some(({ cause }) => cause === "proxy");
+    const health = failed.length > 0 ? "critical" : isIncomplete || !hasTested ? "warning" : "ok";
     const hasImportFailed = objects === "pod" && failed.some(({ test }) => test === "connect");
-    const notes = [...untested, ...(hasImportFailed ? [ABOUT_MASQUERADING] : [])];
+    const denied = sites.filter(({ id }) =>
+      failed.some(({ from, cause }) => from === id && cause === "localTimeout"),
+    );
+    const advice =
+      values.namespace !== undefined && denied.length > 0
+        ? await warnOfHiddenDeny(session, denied, policyRun)
+        : warning;
+    const notes = [
+      ...untested,
+      ...meshNotes(probes, cases),
+      ...(hasImportFailed && denied.length === 0 ? [ABOUT_MASQUERADING] : []),
+    ];
     const warnings = listMasqueradingWarnings(podSets, cases);
     const warningCount = warned.length + warnings.length;
     const mark = MARKS[health === "ok" && warningCount > 0 ? "warning" : health];
@@ -129,7 +143,7 @@ export const command: Command = defineCommand({
       ...sourceLines(cases),
       ...warnings.map((each) => `${MARKS.warning} ${each}`),
       ...notes,
-      ...(failed.length + warned.length > 0 ? warning : []),
+      ...(failed.length + warned.length > 0 ? advice : []),
       `${mark} ${counts.join(", ")}. ${leftovers.length > 0 ? "Some test pods are left" : "The test pods were deleted"}.`,
     ]);
     return health;

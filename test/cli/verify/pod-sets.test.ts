@@ -50,7 +50,11 @@ test("verify -n tests the names and TCP ports of all-pods, and reports a cluster
     /✓ east to shop\/db in west +reached 1 of 1 addresses/,
     /- east to shop\/db in north +not tested/,
   );
-  assert.deepEqual(cluster.instructions, ["/resolve-pod/db-0.db.shop", `/dial/${cluster.port}/${ALIVE}`]);
+  assert.deepEqual(cluster.instructions, [
+    "/resolve-pod/db-0.db.shop",
+    `/dial/${cluster.port}/${ALIVE}`,
+    `/dial/4/${ALIVE}`,
+  ]);
 });
 
 for (const [what, lookUp, message] of [
