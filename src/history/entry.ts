@@ -12,7 +12,7 @@ export const DAY_MS = 86_400_000;
 export const MAX_AGE_MS = 30 * DAY_MS;
 
 /** What an entry is about, apart from its services. The beginning and the end of a state have the same topic. */
-export interface Topic {
+interface Topic {
   readonly kind: (typeof KINDS)[number];
   /** The code of a problem. */
   readonly code?: string | undefined;

@@ -24,7 +24,7 @@ export async function readHistory(
     ...(scope && { scope }),
     ...(sinceSeconds && { sinceSeconds: String(sinceSeconds) }),
   });
-  const response = await daemon.get(`/history?${query}`);
+  const response = await daemon.get(`/history?${query.toString()}`);
   if (response.status === 404)
     throw new DaemonError("API_REFUSED", "This version of the daemon keeps no history: upgrade it");
   return parseResponse(response) as HistoryDocument;
