@@ -39,6 +39,9 @@ export async function checkClassicKubeDns(
 }
 
 async function isHeadless(api: ObjectApi, service: ServiceName): Promise<boolean> {
-  const found = await api.get("Service", nameOf(service), namespaceOf(service));
+  const found = await api.unlessForbidden(
+    api.get("Service", nameOf(service), namespaceOf(service)),
+    "it is unknown whether kube-dns lacks its remote pods",
+  );
   return found?.spec.clusterIP === "None";
 }

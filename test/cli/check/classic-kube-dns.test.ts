@@ -16,6 +16,7 @@ import {
   service,
 } from "../../setup/cluster-dns/platforms.ts";
 import { expectCommand } from "../common/expect-command.ts";
+import { FORBIDDEN } from "../common/fake-api.ts";
 import { fakeCluster } from "../common/fake-cluster.ts";
 
 function reportOf(name: string, mode: AttachMode): AttachmentReport {
@@ -36,6 +37,14 @@ test("check warns of attached headless Services in both modes beside classic kub
   for (const [name, address] of Object.entries({ "causeway-dns": DAEMON, peers: "None", web: "10.96.0.7" }))
     cluster.answer(`/services/${name} `, service(name, address, {}));
   await expectCommand("check --only dns", 1, /! ClassicKubeDns: .* of shop\/db, shop\/peers$/m);
+
+  cluster.answer("/services/peers ", FORBIDDEN);
+  await expectCommand(
+    "check --only dns",
+    1,
+    /! ClassicKubeDns: .* of shop\/db$/m,
+    /unknown whether kube-dns/,
+  );
 });
 
 test("checkClassicKubeDns warns only if pods query a server with dnsmasq", async () => {
