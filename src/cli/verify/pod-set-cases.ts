@@ -170,9 +170,22 @@ function failed(message: string): Attempt {
 
 /** Describes what masquerading does to the Services. Empty if there is none, or no test has shown it. */
 export function listMasqueradingWarnings(podSets: PodSets, cases: readonly CaseResult[]): readonly string[] {
-  const services = new Set([...podSets.values()].flatMap((sets = []) => sets.map(({ service }) => service)));
-  if (services.size === 0 || !cases.some(({ sources }) => sources?.some(isReplaced))) return [];
+  const services = listServices(podSets);
+  if (services.length === 0 || !cases.some(({ sources }) => sources?.some(isReplaced))) return [];
   return [
-    `Behind masquerading, members of ${listText([...services])} that check their peers' addresses, as etcd does, will reject each other: ${CLI_COMMAND} docs move`,
+    `Behind masquerading, members of ${listText(services)} that check their peers' addresses, as etcd does, will reject each other: ${CLI_COMMAND} docs move`,
   ];
+}
+
+/** Names and ports also work behind masquerading. Only a request between two test pods shows the source address. */
+export function listMasqueradingNotes(podSets: PodSets, cases: readonly CaseResult[]): readonly string[] {
+  const services = listServices(podSets);
+  if (services.length === 0 || cases.some(({ sources }) => sources !== undefined)) return [];
+  return [
+    `Masquerading was not tested, and can make members of ${listText(services)} reject each other. The test connect shows it with two contexts, the right to export services, and a current image.`,
+  ];
+}
+
+function listServices(podSets: PodSets): readonly ServiceName[] {
+  return [...new Set([...podSets.values()].flatMap((sets = []) => sets.map(({ service }) => service)))];
 }

@@ -16,7 +16,13 @@ import { junitReport } from "./junit.ts";
 import { meshNotes } from "./mesh.ts";
 import { checkPolicies, warnOfHiddenDeny } from "./network-policies.ts";
 import { listNodes, testNodes } from "./node-cases.ts";
-import { findPodSets, listMasqueradingWarnings, type PodSets, testPodSets } from "./pod-set-cases.ts";
+import {
+  findPodSets,
+  listMasqueradingNotes,
+  listMasqueradingWarnings,
+  type PodSets,
+  testPodSets,
+} from "./pod-set-cases.ts";
 import { Probe, type RunningProbe } from "./probe.ts";
 import { NAME_PREFIX, type ProbeSpec } from "./probe-objects.ts";
 import { findSites, type Site } from "./sites.ts";
@@ -130,6 +136,7 @@ export const command: Command = defineCommand({
     const notes = [
       ...untested,
       ...meshNotes(probes, cases),
+      ...listMasqueradingNotes(podSets, cases),
       ...(hasImportFailed && denied.length === 0 ? [ABOUT_MASQUERADING] : []),
     ];
     const warnings = listMasqueradingWarnings(podSets, cases);
