@@ -48,7 +48,9 @@ async function checkAbsence(
   commands: CommandsToCopy,
 ): Promise<readonly CheckFinding[]> {
   if ((await kubectl.api.get("ServiceAccount", NAME, namespace)) === undefined) return [];
-  if ((await kubectl.api.get("Certificate", "causeway", namespace)) !== undefined) return [];
+  // The server checks permissions first, so a read of a kind that it lacks could be forbidden.
+  const hasCertManager = await kubectl.api.isServed("Certificate");
+  if (hasCertManager && (await kubectl.api.get("Certificate", "causeway", namespace))) return [];
   const message = `Deployment ${NAME} is missing, ${EFFECT}. If you renew it yourself, delete ServiceAccount ${NAME}`;
   return [{ ...SUBJECT, result: "warning", message, ...commands.reinstall }];
 }

@@ -76,17 +76,10 @@ export async function savePullSecrets(
   namespace: string,
   { spec }: Deployment,
 ): Promise<void> {
-  await api
-    .patch(
-      "ConfigMap",
-      { name: "causeway", namespace },
-      {
-        metadata: {
-          annotations: { [SAVED_ANNOTATION]: pullSecretsOf(spec.template.spec).join(",") || null },
-        },
-      },
-    )
-    .catch(ignoreNotFound);
+  const metadata = {
+    annotations: { [SAVED_ANNOTATION]: pullSecretsOf(spec.template.spec).join(",") || null },
+  };
+  await api.patch("ConfigMap", { name: "causeway", namespace }, { metadata }).catch(ignoreNotFound);
 }
 
 /** @param holder the spec of a pod, or a ServiceAccount */

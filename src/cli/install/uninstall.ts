@@ -316,15 +316,8 @@ async function saveGossipService(api: ObjectApi, namespace: string): Promise<voi
     metadata: { annotations: service.metadata.annotations },
     spec: service.spec,
   });
-  await api
-    .patch(
-      "ConfigMap",
-      { name: "causeway", namespace },
-      {
-        metadata: { annotations: { [SAVED_SERVICE_ANNOTATION]: saved } },
-      },
-    )
-    .catch(ignoreNotFound);
+  const metadata = { annotations: { [SAVED_SERVICE_ANNOTATION]: saved } };
+  await api.patch("ConfigMap", { name: "causeway", namespace }, { metadata }).catch(ignoreNotFound);
 }
 
 async function deleteAll(session: Session, api: ObjectApi, objects: readonly ObjectRef[]): Promise<void> {

@@ -98,6 +98,15 @@ test("check warns if the certificate controller is scaled to 0, crashes or was d
   await check(1, /! CertificateController: .*\n +new pods cannot be created/);
 });
 
+test("check needs no permission for Certificates in a cluster without cert-manager", async () => {
+  await using cluster = await fakeCluster({ leader: { status: () => facts() } });
+  cluster.answer("/serviceaccounts/causeway-certificate", {});
+  cluster.answer("/certificates/causeway", FORBIDDEN);
+  await expectCommand("check --only daemon", 1, /Deployment causeway-certificate is missing/);
+  cluster.answer("/apis/cert-manager.io/v1 ", { resources: [{ name: "certificates" }] });
+  await expectCommand("check --only daemon", 3, /NotChecked: Cannot read Certificate/);
+});
+
 test("check reports pods of the daemon that are missing or cannot be created", async () => {
   await using cluster = await fakeCluster({ leader: { status: () => facts() } });
   const check = (deployment: object | string, code: number, ...patterns: readonly RegExp[]) => {
