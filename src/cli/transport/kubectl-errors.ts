@@ -19,6 +19,11 @@ export function kubectlError(command: string, stderr: string, context?: string):
   return new ApiError(failure, `${command}: ${stderr}`);
 }
 
+/** Unlike other commands of kubectl, the proxy reports a failed connection only by its cause, such as `EOF`. */
+export function proxyError(output: string): ApiError {
+  return kubectlError(PLUGIN_FAILED.test(output) ? "kubectl" : "kubectl cannot reach the server", output);
+}
+
 function statusIn(stderr: string): number | undefined {
   const fromServer = /^Error from server(?: \((\w+)\))?/m.exec(stderr);
   if (fromServer) return STATUS_BY_REASON.get(fromServer[1] ?? "") ?? 500;

@@ -4,7 +4,7 @@ import type { ApiRequest } from "../../kubernetes/client/client.ts";
 import { messageOf } from "../../model/errors.ts";
 import { ApiError, isLoginRefused, LOG_IN_AGAIN, messageIn } from "../../setup/api-error.ts";
 import type { Kubectl } from "../kubectl.ts";
-import { kubectlError } from "./kubectl-errors.ts";
+import { proxyError } from "./kubectl-errors.ts";
 import { type KubectlProcess, TimeoutError, withTerminal } from "./kubectl-process.ts";
 import { type ProxyResponse, sendToSocket } from "./socket-request.ts";
 
@@ -96,7 +96,7 @@ export class KubectlProxy implements Disposable {
         : new ApiError("noAnswer", `kubectl proxy: ${messageOf(cause)}`, { cause });
     });
     process.endPrompt();
-    if (response.isFromProxy) throw kubectlError("kubectl", process.loginOutput + messageIn(response.body));
+    if (response.isFromProxy) throw proxyError(process.loginOutput + messageIn(response.body));
     if (isLoginRefused(response)) throw new ApiError("login", LOG_IN_AGAIN);
     this.#hasLoggedIn = true;
     return response;

@@ -47,6 +47,12 @@ test("Kubectl.api repeats a request that the server throttles, and requests only
   );
 });
 
+test("Kubectl.api names the server as the cause if a load balancer closes the connection", async () => {
+  await using parts = new AsyncDisposableStack();
+  const { api } = await openKubectl(parts, ({ socket }) => socket.destroy());
+  await assert.rejects(api.get("Node", "a"), /Cannot read Node a: kubectl cannot reach the server: /);
+});
+
 test("Kubectl.api reads all pages of a list", async () => {
   await using parts = new AsyncDisposableStack();
   const { api } = await openKubectl(parts, ({ url = "" }, response) => {
