@@ -37,8 +37,8 @@ export class Observer {
   readonly #tracker = new StateTracker();
   /** The services whose last move was a failover, by {@link subjectKey}. */
   readonly #failedOver = new Map<string, Subject>();
-  /** The services that have changed without a move since the last poll, and when. */
-  readonly #changedAtMs = new Map<ServiceName, number>();
+  /** The services that have changed without a move since the last poll. The table could be ahead of the reported moves. */
+  readonly #changed = new Map<ServiceName, Pick<ReportedChange, "after" | "atMs">>();
   /** The promoted services whose clients may still use a former primary. */
   readonly #promoted = new Set<ServiceName>();
   #members: readonly MemberView[] = [];
@@ -73,12 +73,12 @@ export class Observer {
     const promotion = before && after?.namespaceExists && describePromotion(before, after);
     if (promotion) this.#record({ ...promotion, atMs });
     if (!shift || !before || !after) {
-      this.#changedAtMs.set(service, atMs);
+      this.#changed.set(service, { after, atMs });
       return;
     }
     this.#recordMove(describeMove(shift, before, after), atMs);
     // The routes of this service are still cached, so its problems are cheaper to find now than in the next poll.
-    this.#changedAtMs.delete(service);
+    this.#changed.delete(service);
     this.#update(service, serviceStates(after, atMs), atMs);
   }
 
@@ -96,7 +96,7 @@ export class Observer {
       problemStates([...listProblems(), ...this.#listUnwritten(), ...this.#listWarnings()]),
       clock.wall(),
     );
-    const services = [...this.#changedAtMs.keys()];
+    const services = [...this.#changed.keys()];
     if (services.length === 0) return;
     await runInTurns((untilMs) => {
       while (services.length > 0 && performance.now() < untilMs) this.#observeService(services.pop()!);
@@ -129,10 +129,10 @@ export class Observer {
   }
 
   #observeService(service: ServiceName): void {
-    const atMs = this.#changedAtMs.get(service);
-    if (atMs === undefined) return;
-    this.#changedAtMs.delete(service);
-    const imported = this.#options.pipeline.resolver.table.get(service);
+    const change = this.#changed.get(service);
+    if (change === undefined) return;
+    this.#changed.delete(service);
+    const { after: imported, atMs } = change;
     this.#update(service, serviceStates(imported, atMs), atMs);
     this.#endFailover({ kind: "move", service }, imported, atMs);
   }
