@@ -62,6 +62,7 @@ const BENCHES: readonly {
     name: "scrape",
     about: "CPU time for /metrics with 10,000 failed services, compared with the last release",
   },
+  { name: "check", about: "CPU time and logins of the command `check`, compared with the last release" },
   { name: "status", about: "the commands `status` and `services` with 50 clusters and 10,000 services" },
   {
     name: "failover",

@@ -13,6 +13,8 @@ const ENTRY_POINT = "src/cli/image-main.js";
 export interface Bundles extends Disposable {
   readonly own: string;
   readonly released: string;
+  /** The same bundle without the daemon's flags for Node.js, to run a command. */
+  readonly releasedCommand: string;
 }
 
 /** Bundles today's code, and that of {@link RELEASE} with the release's own bundler. */
@@ -36,6 +38,7 @@ export async function buildBundles(): Promise<Bundles> {
   return {
     own: `${own}/${ENTRY_POINT}`,
     released: `${folder.path}/released.mjs`,
+    releasedCommand: `${released}/${ENTRY_POINT}`,
     [Symbol.dispose]: () => folder.remove(),
   };
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Session } from "../../../src/cli/common/session.ts";
 import { buildOverview } from "../../../src/http/page/overview.ts";
 import type { PeerState } from "../../../src/model/member.ts";
 import { notChecked, type PathView } from "../../../src/model/path.ts";
@@ -7,6 +8,7 @@ import type { Endpoint } from "../../../src/model/record.ts";
 import { facts, member } from "../../http/facts.ts";
 import { CART, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
 import { expectCommand } from "../common/expect-command.ts";
+import { Refusal } from "../common/fake-api.ts";
 import { fakeCluster, readyPod } from "../common/fake-cluster.ts";
 
 const BROKEN: PathView = { state: "broken", message: "No longer reached", servicesInUse: 1, tried: [] };
@@ -108,6 +110,20 @@ test("status is critical if only the node of a follower has lost its path, and n
   await using _ = await replicasWith(WORKING, MISSED);
   await expectCommand("status", 2, /✗ PathBroken west: .*Checked from node node-1$/m);
   await expectCommand("status -n shop", 2, /PathBroken/);
+});
+
+test("status --wait has no tick if a later list of the pods fails, which would hide the follower", async (t) => {
+  await using cluster = await replicasWith(WORKING, MISSED);
+  t.mock.method(Session.prototype, "poll", async (read: () => Promise<unknown>) => {
+    await read();
+    cluster.answer("/pods ", new Refusal(500));
+    return read();
+  });
+  await expectCommand(
+    "status --wait",
+    3,
+    /^\? east: Cannot list pods in namespace causeway-system: HTTP 500/,
+  );
 });
 
 test("services has no tick if only the node of a follower has lost its path", async () => {

@@ -1,7 +1,7 @@
 /** All commands reach a cluster through the user's kubectl, with its wrappers and logins. */
 
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
@@ -14,6 +14,7 @@ import { eventually } from "../../support/eventually.ts";
 import { KUBERC_HOME } from "../../support/kuberc.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { findKubectl } from "../kubectl.ts";
+import { findProxies, refuseProxy, wrapKubectl } from "../wrappers.ts";
 import { ok } from "./expect-task.ts";
 
 const IMPORTED = "/api/v1/namespaces/default/services/derived";
@@ -35,24 +36,15 @@ writeFileSync(
   { mode: 0o755 },
 );
 delete process.env.KUBECONFIG;
-Object.assign(process.env, { HOME: `${folder}/home`, PATH: `${folder}/bin:${process.env.PATH}` });
+Object.assign(process.env, {
+  TMPDIR: folder,
+  HOME: `${folder}/home`,
+  PATH: `${folder}/bin:${process.env.PATH}`,
+});
 
 function createImport(api: PathApi): Promise<void> {
   const metadata = { name: "derived", labels: { [MANAGED_BY_LABEL]: MANAGED_BY } };
   return api.save(IMPORTED, { apiVersion: "v1", kind: "Service", metadata, spec: { ports: [{ port: 80 }] } });
-}
-
-function runningProxies(): readonly string[] {
-  return readdirSync("/proc").filter((pid) => {
-    try {
-      const [command, environment] = ["cmdline", "environ"].map((file) =>
-        readFileSync(`/proc/${pid}/${file}`, "utf8"),
-      );
-      return command?.includes("--unix-socket") && environment?.includes(folder);
-    } catch {
-      return false;
-    }
-  });
 }
 
 test("uninstall acts on the cluster of a kubectl that has its own kubeconfig, and leaves no process", async () => {
@@ -60,7 +52,7 @@ test("uninstall acts on the cluster of a kubectl that has its own kubeconfig, an
   await ok("uninstall --yes");
   assert.equal(await own.api.get(IMPORTED), undefined);
   assert.ok(await other.api.get(IMPORTED));
-  await eventually(async () => assert.deepEqual(runningProxies(), []));
+  await eventually(async () => assert.deepEqual(findProxies(folder), []));
 });
 
 test("--kubeconfig has precedence over the wrapper's own, also before the name of the command", async () => {
@@ -173,4 +165,25 @@ echo '${JSON.stringify(credential)}'`,
     { hasTerminal: true },
   );
   assert.equal(await uninstall.ended(), 0, uninstall.output);
+});
+
+test("without the proxy, install and uninstall work, and no command requests the keys of a Secret", async (t) => {
+  refuseProxy(t);
+  wrapKubectl(t, `echo "$*" >> ${folder}/calls`);
+  await expectCommand(
+    `${INSTALL} -n=platform --pull-secret=causeway-ca`,
+    2,
+    /must have the type .*: got Opaque/,
+  );
+  await ok(`${INSTALL} -n=platform`);
+  await expectCommand(
+    "certificate",
+    1,
+    /only kubectl proxy can leave its keys in the cluster.*not allowed here/,
+  );
+  await own.api.delete("/apis/apps/v1/namespaces/platform/deployments/causeway");
+  await ok("uninstall --yes");
+  assert.equal(await own.api.get("/api/v1/namespaces/platform/services/causeway-dns"), undefined);
+  for (const call of readFileSync(`${folder}/calls`, "utf8").match(/.*[ /]secrets[ /].*/g)!)
+    assert.match(call, / get secrets \S+ --namespace=platform --no-headers$/);
 });

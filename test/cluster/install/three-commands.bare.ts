@@ -3,6 +3,7 @@ import { cpSync, symlinkSync } from "node:fs";
 import { before, test } from "node:test";
 import { setRegistry } from "../../../deploy/release/package.ts";
 import { copyAssets, PROJECT } from "../../../deploy/release/project.ts";
+import { loginByPlugin } from "../../support/login-plugin.ts";
 import { REGISTRY } from "../harness/images.ts";
 import { seconds } from "../log.ts";
 import { openClusters } from "../support/test-cluster.ts";
@@ -38,6 +39,17 @@ test("after install, install and join, a pod reaches a service of the other clus
   }
   await exportAndReachOrders(shell, server, client);
   t.diagnostic(`first response at ${seconds(startedMs)}`);
+});
+
+test("with two replicas, status logs in at most three times, and check four times", async (t) => {
+  const login = loginByPlugin(server.facts.kubeconfig, shell.folder);
+  await shell.run("causeway check --wait", server);
+  for (const [command, limit] of Object.entries({ status: 3, check: 4 })) {
+    await shell.run(`causeway ${command} --kubeconfig ${login.kubeconfig} --request-timeout 100s`);
+    const count = login.takeCount();
+    t.diagnostic(`${command}: ${count} logins`);
+    assert.ok(count > 0 && count <= limit, `${command} logged in ${count} times`);
+  }
 });
 
 test("a new installation enforces the admission policy, and an upgrade adds it only on request", async () => {

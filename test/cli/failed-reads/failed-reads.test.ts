@@ -1,0 +1,210 @@
+/** Records the reads of each command, and then fails each of them once. No command may take the failure for an absent object. */
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import { test } from "node:test";
+import { SUMMARIES } from "../../../src/cli/commands.ts";
+import { KubectlTransport } from "../../../src/cli/transport/kubectl-transport.ts";
+import type { ApiRequest } from "../../../src/kubernetes/client/client.ts";
+import { WEST } from "../../resolve/builders.ts";
+import { type CommandResult, causeway } from "../../support/run-command.ts";
+import { FORBIDDEN, NOT_FOUND, Refusal, type Reply, requestLine, responseOf } from "../common/fake-api.ts";
+import { NEW_CA, OLD_CA } from "../install/authorities.ts";
+import { type StatusChanges, twoClusters } from "./two-clusters.ts";
+
+interface Scenario {
+  readonly line: string;
+  readonly changes?: StatusChanges;
+  readonly replies?: Readonly<Record<string, Reply>>;
+  /** A further notice after which only this command may succeed. */
+  readonly tolerated?: string;
+}
+
+const MARKER = "staged failure";
+const BOTH = "--contexts=east,west";
+const AS_TENANT = { "/causeway-system/pods ": FORBIDDEN };
+
+const SCENARIOS: readonly Scenario[] = [
+  { line: `status --wait ${BOTH}` },
+  { line: "status -n bank" },
+  { line: "status -n shop", replies: AS_TENANT },
+  { line: "services -n bank" },
+  { line: "peers" },
+  { line: "history" },
+  { line: "trace shop/cart" },
+  { line: "explain cart.shop" },
+  { line: "explain shop/cart", replies: AS_TENANT },
+  { line: "whatif west" },
+  { line: "check" },
+  { line: `check --only=peers ${BOTH}` },
+  { line: "check --only=dns --fix=dns --yes" },
+  { line: "verify -n shop --only=connect --all-nodes --image=causeway" },
+  { line: "gather --dir=FOLDER" },
+  { line: "export shop/cart" },
+  {
+    line: `drain west ${BOTH}`,
+    changes: () => ({ restrictions: new Map([[WEST, { kind: "draining", reason: "", by: "us" }]]) }),
+  },
+  // A missing forecast must not prevent the end of a drain.
+  { line: "undrain west", tolerated: "? east: Cannot" },
+  { line: "undrain east --service=shop/cart", tolerated: "? east: Cannot" },
+  { line: "pause", changes: ({ self }) => ({ self: { ...self, pause: { reason: "" } } }) },
+  { line: "resume" },
+  { line: `promote shop/cart --clear ${BOTH}` },
+  { line: `game-day east --only=drain,zone ${BOTH}` },
+  { line: "install --image=causeway:1" },
+  { line: `join ${BOTH} --namespaces=bank --translate=east:10.1.0.0/16=10.201.0.0/16` },
+  { line: "identity" },
+  { line: "certificate --renew" },
+  { line: "rotate-ca" },
+  {
+    line: "uninstall --yes",
+    replies: { "/deployments/causeway": NOT_FOUND, "/serviceimports labelSelector=!": { items: [] } },
+  },
+];
+
+/** These commands read no cluster, or run until they are stopped. */
+const WITHOUT_SCENARIO = [
+  "completion",
+  "daemon",
+  "demo",
+  "docs",
+  "joiner",
+  "manifests",
+  "ui",
+  "version",
+  "xds-bootstrap",
+];
+
+/** A command may succeed after a failed read only with one of these notices: each says which advice or side result is missing. */
+const TOLERATED: readonly string[] = [
+  "other contexts of its cluster may not be recognised",
+  "the repairs for other clusters may lack",
+  "the repairs may be wrong if a tool",
+  "a suggested verify may need another namespace",
+  "a pod that cannot reach the API server may be overlooked",
+  "it is unknown whether NetworkPolicies admit the test pods",
+  "the daemon makes no forecast",
+  "reaches the addresses of the others",
+  "- the path from pods of",
+  "the next steps assume the centre of a star",
+];
+
+interface Run extends CommandResult {
+  readonly reads: readonly string[];
+}
+
+/** The reads of the run to which a transport belongs. */
+const readsOfTransport = new WeakMap<KubectlTransport, readonly string[]>();
+
+/** @param fault the read that fails, as a former run has recorded it */
+async function run(args: readonly string[], fault?: string): Promise<Run> {
+  const reads: string[] = [];
+  const counts = new Map<string, number>();
+  const { prototype } = KubectlTransport;
+  const send = Reflect.get(prototype, "request");
+  prototype.request = async function (this: KubectlTransport, request: ApiRequest) {
+    // A failed run can leave work behind, which the real transport refuses too.
+    if (readsOfTransport.getOrInsert(this, reads) !== reads) return responseOf("The command has ended");
+    if (request.method === "GET" || request.path.endsWith("reviews")) {
+      const line = requestLine(request, this.kubectl.context).replaceAll(/verify-\w{8}/g, "verify-RUN");
+      counts.set(line, (counts.get(line) ?? 0) + 1);
+      reads.push(`${line}#${counts.get(line)}`);
+      if (reads.at(-1) === fault) return new Refusal(500, MARKER).response;
+    }
+    return send.call(this, request);
+  };
+  try {
+    return { ...(await causeway(...args)), reads };
+  } finally {
+    prototype.request = send;
+  }
+}
+
+for (const { line, changes, replies = {}, tolerated = [] } of SCENARIOS)
+  test(`${line} names each read that fails, and succeeds only if no more than advice depends on it`, async (t) => {
+    const cluster = await twoClusters(t, changes);
+    for (const [words, reply] of Object.entries(replies)) cluster.answer(words, reply);
+    const folder = `${cluster.folder}/report`;
+    const args = [
+      ...line.replace("FOLDER", folder).split(" "),
+      "--request-timeout=100s",
+      ...(line.includes(BOTH) ? [] : ["--context=east"]),
+    ];
+    const control = await run(args);
+    assert.equal(control.code, 0, control.stdout + control.stderr);
+    assert.notDeepEqual(control.reads, []);
+    const mistakes: string[] = [];
+    for (const read of control.reads) {
+      rmSync(folder, { recursive: true, force: true });
+      const { code, stdout, stderr } = await run(args, read);
+      const notice = (stdout + stderr).split("\n").find((each) => each.includes(MARKER));
+      if (notice === undefined) mistakes.push(`${read} is not named:\n${stdout}${stderr}`);
+      else if (code === 0 && !TOLERATED.concat(tolerated).some((text) => notice.includes(text)))
+        mistakes.push(`${read} is tolerated: ${notice}`);
+    }
+    assert.equal(mistakes.length, 0, mistakes.join("\n"));
+  });
+
+test("every command that reads a cluster has a scenario", () => {
+  const covered = [...SCENARIOS.map(({ line }) => line.split(" ")[0]), ...WITHOUT_SCENARIO];
+  assert.deepEqual(
+    [...SUMMARIES.keys()].filter((name) => !covered.includes(name)),
+    [],
+  );
+});
+
+for (const [line, paths] of [
+  ["status -n bank --context=east", ["/clusterrolebindings/", "/leases/", "/namespaces/bank "]],
+  [
+    "check --context=east",
+    [
+      "/poddisruptionbudgets/",
+      "/nodes ",
+      "/deployments/causeway ",
+      "/daemonsets",
+      "/kube-system/services ",
+      "/namespaces ",
+    ],
+  ],
+  [
+    `join ${BOTH} --translate=east:10.1.0.0/16=10.201.0.0/16`,
+    ["/secrets/", "/nodes ", "/pods ", "/ippools", "/servicecidrs", "/customresourcedefinitions/"],
+  ],
+  ["verify -n shop --only=connect --image=causeway --context=east", ["/networkpolicies"]],
+  ["rotate-ca --context=east", ["/configmaps/"]],
+] as const)
+  for (const path of paths)
+    test(`${line} succeeds without the permission for ${path.trim()}, and names what it skips`, async (t) => {
+      (await twoClusters(t)).answer(path, FORBIDDEN);
+      const { code, stdout, stderr } = await causeway(...line.split(" "), "--request-timeout=100s");
+      assert.equal(code, 0, stdout + stderr);
+      assert.match(stderr, /^- \w+: you may not (read|list) .*, so /m);
+    });
+
+test("join changes nothing if it cannot read the range of the Services, onto which --translate may lead", async (t) => {
+  const cluster = await twoClusters(t);
+  cluster.answer("/servicecidrs", "timeout");
+  const { code, stderr } = await causeway("join", BOTH, "--translate=east:10.1.0.0/16=10.96.0.0/16");
+  assert.deepEqual([code, stderr], [1, "west: Cannot list servicecidrs: timeout\n"]);
+  assert.doesNotMatch(cluster.calls(), /PATCH/);
+});
+
+test("join changes nothing if a failed read hides whether new peers are teams of a star", async (t) => {
+  const cluster = await twoClusters(t);
+  for (const [name, { pem }] of Object.entries({ east: OLD_CA, west: NEW_CA }))
+    cluster.answer(new RegExp(`^${name} .*members `), {
+      items: [{ metadata: { name }, status: { trustBundle: pem, addresses: [`${name}.example:7300`] } }],
+    });
+  cluster.answer(/^west .*name=causeway /, "timeout");
+  const { code, stdout, stderr } = await causeway("join", BOTH);
+  assert.deepEqual(
+    [code, stdout, stderr],
+    [1, "", "west: Cannot list pods in namespace causeway-system: timeout\n"],
+  );
+});
+
+test("rotate-ca advises one join for each peer if it cannot read whether the cluster is the centre of a star", async (t) => {
+  (await twoClusters(t)).answer("/configmaps/causeway", "timeout");
+  const { stdout } = await causeway("rotate-ca", "--context=east", "--peers=west,north");
+  assert.match(stdout, /join --contexts east,west\n.*join --contexts east,north\n/);
+});
