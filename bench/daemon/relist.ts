@@ -160,7 +160,7 @@ async function listInPages(api: DiscoveryApi): Promise<V1EndpointSliceList> {
     page = await api.listEndpointSliceForAllNamespaces({ limit: PAGE, _continue: page.metadata._continue });
     items.push(...page.items);
   }
-  return { ...page, items };
+  return Object.assign(page, { items });
 }
 
 /** Serves the list, whole or in pages, and watches without events. A POST request expires all watches. */
