@@ -227,7 +227,7 @@ export class MemoryApi implements KubeClient {
     const onAbort = () => reject(signal.reason);
     signal.addEventListener("abort", onAbort, { once: true });
     this.#watches.add(watch);
-    // Only the short watches of a new leader time out. Timers for the others would slow the simulations down.
+    // Only the short watches of a check time out. Timers for the others would slow the simulations down.
     using _timeout =
       query.timeoutSeconds === "1"
         ? this.#clock.setTimer?.(1_000, () => watch.end({ status: 200, body: {} }))
@@ -247,11 +247,12 @@ export class MemoryApi implements KubeClient {
 
   // Behavior of the API server.
 
-  /** The response to the check of a watch, which ignores the listed item. */
+  /** The response to the check of a watch: a list of one item. */
   #currentVersion(resource: string): ApiResponse {
     if (this.#isAway) throw unavailable();
     if (!this.#isServed(resource)) return notFound("the server could not find the requested resource");
-    return { status: 200, body: { metadata: { resourceVersion: String(this.#version) } } };
+    const first = this.#objectsOf(resource).values().take(1).toArray();
+    return { status: 200, body: { metadata: { resourceVersion: String(this.#version) }, items: first } };
   }
 
   #answer(request: MemoryRequest): ApiResponse {

@@ -1,6 +1,6 @@
 import type { Clock } from "../../runtime/clock.ts";
 import { LinkedAbortController } from "../../runtime/linked-abort.ts";
-import { fields, text } from "../../text/json.ts";
+import { fields, items, text } from "../../text/json.ts";
 import type { ApiHealth } from "../client/api-health.ts";
 import { CLIENT_LIMITS } from "../client/client-limits.ts";
 import { SingleConnection } from "../client/connection-pool.ts";
@@ -110,7 +110,7 @@ export class WatchCheck implements Disposable {
     const response = await informer.readNewest(signal, { connection, timeoutMs });
     // After status 404, the new watch finds out whether the kind was removed.
     if (response.status !== 200 && response.status !== 404) return endOfResponse(response);
-    const version = text(fields(fields(response.body).metadata).resourceVersion);
+    const version = versionOf(response.body);
     if (isOlder(version, position)) {
       if (!informer.isListing && informer.stats.lists === lists) this.#relist();
       return { problem: `the resource version went back from ${position} to ${version}` };
@@ -122,12 +122,14 @@ export class WatchCheck implements Disposable {
     using _timer = clock.setTimer(REOPEN_TIMEOUT_MS, () => wait.abort());
     unused.move();
     const isOverdue = !isProof && informer.position === position;
+    // If the listed item is newer than the cache, the watch is not just quiet. The new watch must then deliver, and not only open.
+    const hasMissedEvent = isOlder(informer.position, versionOf(items(fields(response.body).items)[0]));
     this.isReopening = true;
     const isReopened = await informer.reopen({
       connection,
       version,
       isOverdue,
-      awaitsEvents: isProof,
+      awaitsEvents: isProof || hasMissedEvent,
       signal: wait.signal,
     });
     this.isReopening = false;
@@ -142,4 +144,8 @@ export class WatchCheck implements Disposable {
     informer.restored(true);
     if (isFirst) this.#options.onRestore();
   }
+}
+
+function versionOf(objectOrList: unknown): string {
+  return text(fields(fields(objectOrList).metadata).resourceVersion);
 }

@@ -71,6 +71,25 @@ test("checks that keep failing back off and warn, until one succeeds", async () 
   assert.deepEqual(warningsOf(leader), []);
 });
 
+for (const [name, lagMs, expected] of [
+  ["warn if a proxy buffers every watch", Number.POSITIVE_INFINITY, ["WatchUnconfirmed"]],
+  ["pass if every watch is only slow", 3_000, []],
+] as const) {
+  test(`checks ${name}`, async () => {
+    await using scene = new HalfFailureScene();
+    const leader = await scene.start();
+    leader.balancer.stall(ALL, lagMs);
+    leader.balancer.newLagMs = lagMs;
+    for (let round = 0; round < 3; round += 1) {
+      await scene.clock.advance(45_000);
+      assert.deepEqual(warningsOf(leader), expected);
+    }
+    leader.balancer.newLagMs = 0;
+    await scene.clock.advance(50_000);
+    assert.deepEqual([leader.balancer.counts.lists, warningsOf(leader)], [0, []]);
+  });
+}
+
 test("a throttled check waits for Retry-After, and the warning has the reason", async () => {
   await using scene = new HalfFailureScene();
   const leader = await scene.start();
