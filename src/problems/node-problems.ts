@@ -41,7 +41,7 @@ export function nodeProblems(
       isPaused && state === "down"
         ? `${message}, or from a cluster whose checks are paused, such as this one`
         : message,
-      state === "down" && isReadyNodeDown ? { hasReadyNode: true } : {},
+      state === "down" ? { nodes: names, ...(isReadyNodeDown && { hasReadyNode: true }) } : {},
     );
   });
 }

@@ -49,18 +49,19 @@ async function queryOthers(
     ({ name, notReady, isTerminating }) => name !== self.replica.name && !notReady && !isTerminating,
   );
   const areConnected = running.length <= self.replica.siblings.length;
-  // A dead node explains the missing session, and its report must not wait.
-  const isNodeDown = !areConnected && problems.some(({ code }) => code === "NodeDown");
-  if (replicas.length < 2 || isNodeDown) return { others: [], unknown: [] };
+  if (replicas.length < 2) return { others: [], unknown: [] };
+  // A dead node explains the missing session of its own replica, and its report must not wait.
+  const downNodes = problems.find(({ code }) => code === "NodeDown")?.nodes ?? [];
+  const queried = areConnected ? running : running.filter(({ node = "" }) => !downNodes.includes(node));
   const results = await Promise.allSettled(
-    running.map((each) =>
+    queried.map((each) =>
       areConnected ? daemon.status(each) : daemon.statusWithin(each, DISCONNECTED_TIMEOUT_MS),
     ),
   );
   const others: ReplicaStatus[] = [];
   const unknown: Problem[] = [];
   for (const [at, result] of results.entries()) {
-    const replica = running[at]!;
+    const replica = queried[at]!;
     // Unlike a pod, a local process stays listed after it has ended.
     const hasEnded = replica.origin !== undefined;
     if (result.status === "fulfilled") others.push({ replica, status: result.value });

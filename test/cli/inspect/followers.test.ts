@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { StatusFacts } from "../../../src/problems/facts.ts";
 import { facts } from "../../http/facts.ts";
 import { expectCommand } from "../common/expect-command.ts";
-import { fakeCluster } from "../common/fake-cluster.ts";
+import { fakeCluster, readyPod } from "../common/fake-cluster.ts";
 
 /** A replica without a session with the other one. */
 function replicaWith(name: string, more: Partial<StatusFacts> = {}, disconnectedSeconds = 0) {
@@ -52,9 +52,35 @@ test("status is not healthy if a ready follower responds neither to the leader n
   );
 });
 
-test("status does not wait for a disconnected follower while a node is down", async () => {
-  const nodes = { down: ["node-1"], inconclusive: [], blocked: [], responding: [] };
-  await using cluster = await fakeCluster({ leader: replicaWith("leader", { nodes }), second: undefined });
-  await expectCommand("status", 1, /NodeDown/);
+/** Lists the pods, each on a node of its own such as `node-of-second`. */
+function podsOnNodes(...names: readonly string[]) {
+  const items = names
+    .map(readyPod)
+    .map((pod) => ({ ...pod, spec: { ...pod.spec, nodeName: `node-of-${pod.metadata.name}` } }));
+  return { items };
+}
+
+test("status skips only the disconnected follower whose own node is down", async () => {
+  const nodes = { down: ["node-of-second"], inconclusive: [], blocked: [], responding: [] };
+  await using cluster = await fakeCluster({
+    leader: replicaWith("leader", { nodes }),
+    third: replicaWith("third", {}, 15),
+  });
+  cluster.answer("/pods labelSelector=app", podsOnNodes("leader", "second", "third"));
+  await expectCommand("status", 1, /NodeDown/, /! LeaderNotConnected.*Reported by replica third/);
+  assert.equal(cluster.tunnels().length, 2);
+});
+
+test("status does not wait for a pod that is not ready, although its dead kubelet has left the container ready", async () => {
+  await using cluster = await fakeCluster({ leader: replicaWith("leader") });
+  const pod = readyPod("second");
+  const conditions = [
+    { type: "Ready", status: "False" },
+    { type: "ContainersReady", status: "True" },
+  ];
+  cluster.answer("/pods labelSelector=app", {
+    items: [readyPod("leader"), { ...pod, status: { ...pod.status, conditions } }],
+  });
+  await expectCommand("status", 0);
   assert.equal(cluster.tunnels().length, 1);
 });
