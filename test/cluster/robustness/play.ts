@@ -54,7 +54,7 @@ export class Player {
     note("all faults have ended");
     const healingMs = await this.#untilAtRest();
     await this.#observer.countOpenFiles("at rest");
-    note(`warnings at the end: ${JSON.stringify(Object.fromEntries(await this.#observer.readWarnings()))}`);
+    note(`warnings at the end: ${JSON.stringify(await this.#observer.readWarnings())}`);
     const listCounts = this.#clusters.map((cluster) => this.#judgeLists(cluster, startMs));
     const figures = [
       `wrong for ${inSeconds(healingMs)} after the healing`,
@@ -71,8 +71,8 @@ export class Player {
     const isHealthy = async (): Promise<true> => {
       if (!(await this.#observer.sample())) throw new Error(this.#judge.differences.join("\n"));
       // A warning that is always there would count as the report of any fault.
-      const warnings = [...(await this.#observer.readWarnings()).values()].flat();
-      if (warnings.length > 0) throw new Error(`warnings: ${warnings.join(", ")}`);
+      const warnings = (await this.#observer.readWarnings()).flatMap((each) => each.warnings);
+      if (warnings.length > 0) throw new Error(`warnings: ${JSON.stringify(warnings)}`);
       return true;
     };
     await waitFor("healthy clusters", isHealthy, PATIENCE);

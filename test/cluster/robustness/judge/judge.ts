@@ -38,6 +38,7 @@ interface FaultState {
 
 interface Difference {
   readonly source: Source;
+  readonly service: string;
   readonly sinceMs: number;
   readonly text: string;
 }
@@ -54,7 +55,7 @@ export class Judge {
   readonly #differences = new Map<string, Difference>();
   /** The first right value of each view. */
   readonly #established = new Map<string, readonly string[]>();
-  /** When a warning last explained why a source is wrong. */
+  /** When a warning last explained why a source is wrong about a service. */
   readonly #warnedMs = new Map<string, number>();
   /** When a fault last ended or became survivable. Undefined until {@link start}. */
   #calmSinceMs: number | undefined;
@@ -96,7 +97,7 @@ export class Judge {
     const sinceMs = this.#differences.get(key)?.sinceMs ?? this.#now();
     const text = `${key}: found ${show(view.found)}, expected ${show(view.expected)}`;
     if (isRight) this.#differences.delete(key);
-    else this.#differences.set(key, { source, sinceMs, text });
+    else this.#differences.set(key, { source, service: service.name, sinceMs, text });
     if (this.#calmSinceMs === undefined) return;
 
     if (source.replica === undefined)
@@ -125,13 +126,14 @@ export class Judge {
     );
   }
 
-  /** @param warnings of the source itself and of all leaders, because only an exporter can know that its exports are stale */
+  /** @param warnings those that can explain this difference */
   observeWarnings(difference: Difference, warnings: readonly string[]): void {
     if (this.#calmSinceMs === undefined) return;
     const name = nameOf(difference.source);
-    if (warnings.length > 0) this.#warnedMs.set(name, this.#now());
+    const key = `${name} ${difference.service}`;
+    if (warnings.length > 0) this.#warnedMs.set(key, this.#now());
     else if (
-      this.#now() - (this.#warnedMs.get(name) ?? difference.sinceMs) > CATCH_UP_MS &&
+      this.#now() - (this.#warnedMs.get(key) ?? difference.sinceMs) > CATCH_UP_MS &&
       this.#now() - difference.sinceMs > DEADLINE_MS
     )
       this.report("unreported", name, difference.text);

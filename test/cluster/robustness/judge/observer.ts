@@ -4,6 +4,7 @@ import { NAMESPACE, type ServicePlan } from "../services.ts";
 import { MAX_OPEN_FILES } from "./bounds.ts";
 import type { Judge } from "./judge.ts";
 import { type Clusterset, viewAnswer, viewObjects } from "./views.ts";
+import { findExplanations, NO_RESPONSE, type ReplicaWarnings } from "./warnings.ts";
 
 /** Shows the judge each state of the clusters' objects, and samples of the replicas' answers. */
 export class Observer {
@@ -36,13 +37,19 @@ export class Observer {
     return this.#judge.differences.length === 0 && clusters.every(({ mirror }) => mirror.isCurrent);
   }
 
-  /** Returns the warnings by replica. `status` fails for a replica that does not respond, so that counts as a warning. */
-  async readWarnings(): Promise<ReadonlyMap<string, readonly string[]>> {
-    const read = async (replica: Replica) => {
+  readWarnings(): Promise<readonly ReplicaWarnings[]> {
+    const read = async (cluster: Cluster, replica: Replica): Promise<ReplicaWarnings> => {
       const warnings = (await replica.isServing()) ? await replica.warnings() : undefined;
-      return [replica.name, warnings ?? ["no response"]] as const;
+      return {
+        cluster: cluster.plan.id,
+        replica: replica.name,
+        isLeader: replica === leaderOf(cluster),
+        warnings: warnings ?? [{ code: NO_RESPONSE, object: replica.name }],
+      };
     };
-    return new Map(await Promise.all(this.#clusters.flatMap(({ replicas }) => replicas.map(read))));
+    return Promise.all(
+      this.#clusters.flatMap((cluster) => cluster.replicas.map((replica) => read(cluster, replica))),
+    );
   }
 
   async countOpenFiles(when: keyof typeof MAX_OPEN_FILES): Promise<void> {
@@ -59,14 +66,10 @@ export class Observer {
     }
   }
 
-  #judgeWarnings(warnings: ReadonlyMap<string, readonly string[]>): void {
-    const leaders = this.#clusters.map((cluster) => leaderOf(cluster).name);
+  #judgeWarnings(all: readonly ReplicaWarnings[]): void {
     for (const difference of this.#judge.lasting()) {
-      const names = leaders.concat(difference.source.replica ?? []);
-      this.#judge.observeWarnings(
-        difference,
-        names.flatMap((name) => warnings.get(name)!),
-      );
+      const { exporters } = this.#services.find(({ name }) => name === difference.service)!;
+      this.#judge.observeWarnings(difference, findExplanations(difference.source, exporters, all));
     }
   }
 

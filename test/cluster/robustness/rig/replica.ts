@@ -21,10 +21,16 @@ interface ReplicaOptions {
   readonly main: string;
 }
 
+export interface Warning {
+  readonly code: string;
+  readonly object: string;
+}
+
 interface Status {
   readonly problems: readonly {
     readonly severity: string;
     readonly code: string;
+    readonly object: string;
     readonly service?: string;
     readonly policy?: string;
   }[];
@@ -98,17 +104,17 @@ export class Replica {
   }
 
   /**
-   * Returns the codes of the warnings and critical problems, except those of single services, which the workload causes itself.
+   * Returns the warnings and critical problems, except those of single services, which the workload causes itself.
    * @returns undefined without a response
    */
-  async warnings(): Promise<readonly string[] | undefined> {
+  async warnings(): Promise<readonly Warning[] | undefined> {
     const body = await this.#get("/status");
     if (body === undefined) return undefined;
     const { problems } = JSON.parse(body) as Status;
     const general = problems.filter(
       ({ severity, service, policy }) => severity !== "info" && !service && !policy,
     );
-    return [...new Set(general.map(({ code }) => code))];
+    return general.map(({ code, object }) => ({ code, object }));
   }
 
   /** @returns 0 unless the daemon runs */
