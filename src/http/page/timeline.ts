@@ -55,7 +55,7 @@ export function buildTimeline(histories: readonly HistoryDocument[], range: stri
   const rows = allRows.filter((row) => row.atMs <= shown.toMs && reaches(row, shown.fromMs));
   const spans = allSpans
     .filter(({ fromMs, toMs }) => fromMs <= shown.toMs && toMs >= shown.fromMs)
-    .map((span) => ({ ...span, length: lengthText(span.toMs - span.fromMs) }));
+    .map(withLength);
   const clusters = toLanes(
     spans,
     true,
@@ -64,17 +64,18 @@ export function buildTimeline(histories: readonly HistoryDocument[], range: stri
   const services = toLanes(spans, false, []);
   const lanes = [...clusters.slice(0, MAX.clusterLanes), ...services.slice(0, MAX.serviceLanes)];
   const hiddenCount = clusters.length + services.length - lanes.length;
-  // Nothing is known about any lane while no cluster recorded.
-  const unrecorded = spans.filter(
-    ({ level, seenIn }) => level === "unknown" && seenIn.length === histories.length,
-  );
+  // Nothing is known about any lane while no cluster recorded. The lanes of those clusters have their own gaps.
+  const recorders = histories.map(({ cluster }) => cluster);
+  const unrecorded = findCommonGaps(spans, recorders).map(withLength);
   return escapeStrings({
     ...shown,
     nowMs,
     beganMs,
     incidents: incidents.slice(-MAX.incidents).map(({ fromMs }) => fromMs),
     headlines: lanes.flatMap((lane) => findWorst(lane.spans) ?? []).slice(0, MAX.headlines),
-    lanes: lanes.map((lane) => ({ ...lane, spans: [...new Set([...lane.spans, ...unrecorded])] })),
+    lanes: lanes.map((lane) =>
+      recorders.includes(lane.name) ? lane : { ...lane, spans: [...lane.spans, ...unrecorded] },
+    ),
     rows: rows.slice(-MAX.rows).map(showRow),
     notes: [
       ...(hiddenCount > 0 ? [`${hiddenCount} more bars are not shown`] : []),
@@ -84,6 +85,22 @@ export function buildTimeline(histories: readonly HistoryDocument[], range: stri
       ...listNotes(histories.map((each) => ({ ...each, sinceSeconds: (nowMs - shown.fromMs) / 1_000 }))),
     ],
   });
+}
+
+function withLength(span: Span): Lane["spans"][number] {
+  return { ...span, length: lengthText(span.toMs - span.fromMs) };
+}
+
+/** @param clusters at least one */
+function findCommonGaps(spans: readonly Span[], clusters: readonly string[]): readonly Span[] {
+  return clusters
+    .map((cluster) => spans.filter(({ level, lane }) => level === "unknown" && lane === cluster))
+    .reduce((common, gaps) => common.flatMap((a) => gaps.flatMap((b) => overlapOf(a, b) ?? [])));
+}
+
+function overlapOf(a: Span, b: Span): Span | undefined {
+  const [fromMs, toMs] = [Math.max(a.fromMs, b.fromMs), Math.min(a.toMs, b.toMs)];
+  return fromMs < toMs ? { ...a, fromMs, toMs } : undefined;
 }
 
 function findIncidents(spans: readonly Span[]): readonly Period[] {
@@ -134,10 +151,14 @@ function findWorst(spans: Lane["spans"]): Lane["spans"][number] | undefined {
   return spans.filter(({ level }) => level !== "unknown").sort(byGravity)[0];
 }
 
-/** The worst level first, and then the longest span. */
+/** The worst level first, then a span that has not ended, and then the longest. */
 function byGravity(a: Span | undefined, b: Span | undefined): number {
   if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined);
-  return LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) || b.toMs - b.fromMs - (a.toMs - a.fromMs);
+  return (
+    LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) ||
+    Number(b.isLasting) - Number(a.isLasting) ||
+    b.toMs - b.fromMs - (a.toMs - a.fromMs)
+  );
 }
 
 function showRow(row: Row): Timeline["rows"][number] {

@@ -53,4 +53,16 @@ test("buildTimeline shows no cluster as normal while no daemon recorded", () => 
     buildTimeline(histories, "").lanes.flatMap(({ name, spans }) => (spans.length > 0 ? name : []));
   assert.deepEqual(markedIn(withGap), ["east", "north", "west"]);
   assert.deepEqual(markedIn(withGap, { ...quiet, cluster: "west" }), ["east"]);
+  const later = { ...quiet, cluster: "west", entries: [gapEntry(30_000, 900_000)] };
+  assert.partialDeepStrictEqual(buildTimeline([withGap, later], "").lanes, [
+    { name: "north", spans: [{ fromMs: 30_000, toMs: 60_000 }] },
+  ]);
+});
+
+test("buildTimeline prefers an ongoing loss to a longer one that has ended", () => {
+  const againMs = HOUR_MS + 120_000;
+  const history = documentOf([...lossOf("west"), lossOf("west", againMs)[0]!], againMs + 10_000);
+  assert.partialDeepStrictEqual(buildTimeline([history], "").headlines, [
+    { fromMs: againMs, isLasting: true },
+  ]);
 });
