@@ -7,8 +7,8 @@ import { fields, items, text } from "../../text/json.ts";
 export type Labels = Readonly<Record<string, string>>;
 
 const NAMESPACE_LABEL = "kubernetes.io/metadata.name";
-/** The ports at which the pods of a cluster's DNS listen. OpenShift uses the second. */
-export const DNS_SERVER_PORTS = [53, 5353];
+/** The ports at which the pods of a cluster's DNS listen. OpenShift uses 5353, and Gardener 8053. */
+export const DNS_SERVER_PORTS = [53, 5353, 8053];
 
 export const INGRESS = { type: "Ingress", rules: "ingress", peers: "from" } as const;
 export const EGRESS = { type: "Egress", rules: "egress", peers: "to" } as const;

@@ -10,7 +10,16 @@ import { fitTable } from "../common/layout.ts";
 import { whyNoNamespace } from "../common/names.ts";
 import type { Session } from "../common/session.ts";
 import { countText, MARKS } from "../common/text.ts";
-import { type CaseResult, caseName, NEW_POD_MS, runTest, TESTS, type TestName, testPairs } from "./cases.ts";
+import {
+  type CaseResult,
+  caseName,
+  hasLocalTimeout,
+  NEW_POD_MS,
+  runTest,
+  TESTS,
+  type TestName,
+  testPairs,
+} from "./cases.ts";
 import { testImports } from "./import-cases.ts";
 import { junitReport } from "./junit.ts";
 import { meshNotes } from "./mesh.ts";
@@ -110,9 +119,14 @@ export const command: Command = defineCommand({
     output.progress(...warning);
     output.progress(`Starting a test pod in namespace ${namespace} of each cluster …`);
     let cases: readonly CaseResult[];
+    let denied: readonly Site[] = [];
     let leftovers: readonly string[];
     try {
-      cases = await runTests(session, tests, probes, objects, nodes, podSets);
+      const running = await startAll(probes);
+      cases = await runTests(session, tests, running, objects, nodes, podSets);
+      // With a warning, the policies that verify can read already explain a failure.
+      const triesOwnExport = objects !== "pod" && warning.length === 0;
+      if (values.namespace !== undefined) denied = await findDeniedSites(running, cases, triesOwnExport);
     } finally {
       leftovers = (await Promise.all(probes.map((probe) => probe.remove()))).filter(
         (each) => each !== undefined,
@@ -126,13 +140,7 @@ export const command: Command = defineCommand({
     const isIncomplete = leftovers.length > 0 || cases.some(({ cause }) => cause === "proxy");
     const health = failed.length > 0 ? "critical" : isIncomplete || !hasTested ? "warning" : "ok";
     const hasImportFailed = objects === "pod" && failed.some(({ test }) => test === "connect");
-    const denied = sites.filter(({ id }) =>
-      failed.some(({ from, cause }) => from === id && cause === "localTimeout"),
-    );
-    const advice =
-      values.namespace !== undefined && denied.length > 0
-        ? await warnOfHiddenDeny(session, denied, policyRun)
-        : warning;
+    const advice = denied.length > 0 ? await warnOfHiddenDeny(session, denied, policyRun) : warning;
     const notes = [
       ...untested,
       ...meshNotes(probes, cases),
@@ -162,19 +170,37 @@ function chooseObjects(sites: readonly Site[]): ProbeSpec["objects"] {
   return sites.every(({ mayCreatePolicy }) => mayCreatePolicy) ? "all" : "exports";
 }
 
+async function startAll(probes: readonly Probe[]): Promise<readonly RunningProbe[]> {
+  const starts = probes.map((probe) => probe.start());
+  // Wait for all probes even if one fails. Otherwise a slow probe could create objects after the cleanup.
+  await Promise.allSettled(starts);
+  return Promise.all(starts);
+}
+
+/** Finds the sites in which even local pods time out. Between test pods, `connect` has tried only the remote ones. */
+async function findDeniedSites(
+  running: readonly RunningProbe[],
+  cases: readonly CaseResult[],
+  triesOwnExport: boolean,
+): Promise<readonly Site[]> {
+  const failed = cases.filter(({ result }) => result === "failed");
+  const needsAttempt = triesOwnExport && failed.some(({ test }) => test === "connect");
+  const isDenied = async (each: RunningProbe): Promise<boolean> =>
+    failed.some(({ from, cause }) => from === each.probe.site.id && cause === "localTimeout") ||
+    (needsAttempt && (await hasLocalTimeout(each)));
+  const results = await Promise.all(running.map(isDenied));
+  return running.filter((_, at) => results[at]).map(({ probe }) => probe.site);
+}
+
 /** @param nodes with `--all-nodes`, those of each probe's cluster */
 async function runTests(
   session: Session,
   tests: readonly TestName[],
-  probes: readonly Probe[],
+  running: readonly RunningProbe[],
   objects: ProbeSpec["objects"],
   nodes: readonly (readonly KubeObject[])[] | undefined,
   podSets: PodSets,
 ): Promise<readonly CaseResult[]> {
-  const starts = probes.map((probe) => probe.start());
-  // Wait for all probes even if one fails. Otherwise a slow probe could create objects after the cleanup.
-  await Promise.allSettled(starts);
-  const running = await Promise.all(starts);
   const cases: CaseResult[] = [];
   for (const test of tests) {
     const ofServices =
