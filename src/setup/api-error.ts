@@ -50,9 +50,15 @@ export function findApiError(error: unknown): ApiError | undefined {
   return error instanceof Error ? findApiError(error.cause) : undefined;
 }
 
-/** Whether the user is logged in, but lacks a permission. */
+/** Whether RBAC, admission or a gateway has refused the request of a user who is logged in. */
 export function isForbidden(error: unknown): boolean {
   return findApiError(error)?.failure === 403;
+}
+
+/** Whether another role would help. Only the message distinguishes a refusal by RBAC from the others with status 403. */
+export function lacksPermission(error: unknown): boolean {
+  const refusal = findApiError(error);
+  return refusal?.failure === 403 && refusal.message.includes("forbidden: User ");
 }
 
 /** After a list, this means that the server lacks the kind. */

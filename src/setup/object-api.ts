@@ -12,6 +12,7 @@ import {
   isLoginRefused,
   isNotFound,
   LOG_IN_AGAIN,
+  lacksPermission,
   messageIn,
 } from "./api-error.ts";
 import { KINDS, type Kind, kindOfObject, type ObjectOf } from "./kinds.ts";
@@ -260,9 +261,9 @@ export class ObjectApi implements AsyncDisposable {
     const key = `${effect} ${failure} ${action}`;
     if (this.#notices.has(key)) return;
     this.#notices.add(key);
-    const { context, onSkipped } = this.#options;
+    const { context = "this cluster", onSkipped } = this.#options;
     onSkipped?.(
-      failure === 403 && action !== undefined
+      lacksPermission(error) && action !== undefined
         ? `- ${context}: you may not ${action}, so ${effect}`
         : `! ${context}: ${effect}. ${error.message}`,
     );

@@ -1,7 +1,7 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { type HttpResponse, httpGet } from "../../runtime/http-get.ts";
-import { isForbidden } from "../../setup/api-error.ts";
+import { lacksPermission } from "../../setup/api-error.ts";
 import type { Kubectl, KubectlServer } from "../kubectl.ts";
 import { findDaemonNamespace } from "./daemon-namespace.ts";
 import { withProblemFields } from "./released-daemons.ts";
@@ -125,7 +125,7 @@ export class DaemonClient implements AsyncDisposable {
     }
     if (failures.size === 0) throw await this.#explainAbsence();
     const causes = Array.from(failures.values(), messageOf).join("; ");
-    const cause = failures.values().find(isForbidden);
+    const cause = failures.values().find(lacksPermission);
     throw mayBeAlive
       ? new DaemonError("API_UNAVAILABLE", `The daemon does not answer (${causes})`, { cause })
       : new DaemonDownError(`No pod of the daemon can start (${causes})`);

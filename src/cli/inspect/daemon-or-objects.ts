@@ -1,4 +1,4 @@
-import { isForbidden } from "../../setup/api-error.ts";
+import { lacksPermission } from "../../setup/api-error.ts";
 import { type DaemonClient, DaemonDownError } from "../common/daemon-client.ts";
 import type { Answer, Session } from "../common/session.ts";
 import type { Kubectl } from "../kubectl.ts";
@@ -16,7 +16,7 @@ export function queryDaemonOrObjects<T extends object, Objects extends object = 
   return session.queryAll<T | Objects>(
     (daemon) =>
       fromDaemon(daemon).catch((error: unknown) => {
-        if (isForbidden(error)) return fromObjects(daemon.kubectl);
+        if (lacksPermission(error)) return fromObjects(daemon.kubectl);
         throw error;
       }),
     (error) => (error instanceof DaemonDownError ? "critical" : "unknown"),

@@ -1,5 +1,5 @@
 import { byText } from "../../model/names.ts";
-import { isForbidden } from "../../setup/api-error.ts";
+import { lacksPermission } from "../../setup/api-error.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
 import { DaemonDownError } from "../common/daemon-client.ts";
@@ -82,7 +82,7 @@ async function readAll(
   const answers = await session.queryAll(
     async (daemon) => {
       const status = await daemon.detailedStatus(namespace).catch((error: unknown) => {
-        if (!isForbidden(error)) throw error;
+        if (!lacksPermission(error)) throw error;
         const command = session.suggest(daemon.context, "status", "-n", namespace ?? "NAMESPACE");
         throw new Error(`You may not query the daemon. For the services of your namespace, run: ${command}`);
       });

@@ -23,7 +23,7 @@ import { type Command, defineCommand } from "../common/command.ts";
 import { readBinding } from "../common/daemon-namespace.ts";
 import type { Health } from "../common/health.ts";
 import type { Printer } from "../common/printer.ts";
-import type { Session } from "../common/session.ts";
+import { oneLine, type Session } from "../common/session.ts";
 import { countText, nextLines } from "../common/text.ts";
 import { parseSeconds } from "../options.ts";
 import { isInteractive } from "../output.ts";
@@ -111,7 +111,10 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
     );
   const daemon = isHook ? undefined : await session.daemon();
   await using api =
-    daemon?.kubectl.api ?? new ObjectApi(await connectInPod(options.contexts[0], options.kubeconfig));
+    daemon?.kubectl.api ??
+    new ObjectApi(await connectInPod(options.contexts[0], options.kubeconfig), {
+      onSkipped: (notice) => output.error(oneLine(notice)),
+    });
   const namespace = daemon?.namespace ?? options.namespace ?? findNamespace() ?? NAMESPACE;
   const own = await readOwnMember(api);
   const deployment = await api.get("Deployment", "causeway", namespace);

@@ -1,4 +1,4 @@
-/** A process of kubectl reports a failed request only as text. No other file classifies errors by their text. */
+/** A process of kubectl reports a failed request only as text. This file derives the status from it. */
 import { ANONYMOUS_USER, ApiError, LOG_IN_AGAIN } from "../../setup/api-error.ts";
 
 const PLUGIN_FAILED = /getting credentials|interactive mode/;

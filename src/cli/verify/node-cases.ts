@@ -1,5 +1,5 @@
 import { readConditions } from "../../kubernetes/objects/conditions.ts";
-import { isForbidden } from "../../setup/api-error.ts";
+import { lacksPermission } from "../../setup/api-error.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { listText } from "../../text/printable.ts";
@@ -17,7 +17,7 @@ export async function listNodes({ kubectl }: Site): Promise<readonly KubeObject[
   try {
     return await kubectl.api.list("Node", { labelSelector: "kubernetes.io/os=linux" });
   } catch (error) {
-    throw isForbidden(error)
+    throw lacksPermission(error)
       ? usageError(`${kubectl.context}: --all-nodes needs the right to list Nodes`)
       : error;
   }

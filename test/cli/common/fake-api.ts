@@ -17,7 +17,7 @@ export class Refusal {
   }
 }
 
-export const FORBIDDEN = new Refusal(403, "forbidden");
+export const FORBIDDEN = new Refusal(403, 'forbidden: User "developer" lacks a role');
 export const NOT_FOUND = new Refusal(404, "not found");
 export const ALLOWED = { status: { allowed: true } };
 

@@ -12,6 +12,7 @@ test("gather requests no Secret, stays in its folder, and saves the log of a rep
     `gather --context ../east --dir ${cluster.folder}/report`,
     1,
     /leader\/status.json: .*pod not found/,
+    /the history of follower is not saved/,
   );
   assert.doesNotMatch(cluster.calls(), /secret/i);
   assert.equal(

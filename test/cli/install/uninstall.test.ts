@@ -5,6 +5,7 @@ import { type TestContext, test } from "node:test";
 import timers from "node:timers/promises";
 import { planInstallation } from "../../../src/cli/install/install-plan.ts";
 import { readInstallation } from "../../../src/cli/install/installation.ts";
+import { lostNameLines } from "../../../src/cli/install/lost-names.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
 import {
   ADMISSION_POLICY_FILE,
@@ -13,7 +14,7 @@ import {
   NAMESPACE,
   readManifests,
 } from "../../../src/setup/deploy-files.ts";
-import { Refusal } from "../common/fake-api.ts";
+import { apiWith, Refusal } from "../common/fake-api.ts";
 import { startEmptyApi } from "./empty-api.ts";
 import { MemoryCluster, OF_HELM } from "./memory-cluster.ts";
 
@@ -232,7 +233,7 @@ test("uninstall finishes without a daemon, and reports the progress of many dele
 test("uninstall --hook needs no kubectl, and leaves the release's other objects to Helm", async (t) => {
   await using parts = new AsyncDisposableStack();
   const { path } = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-hook-`));
-  await startEmptyApi("east", path, parts);
+  const { server } = await startEmptyApi("east", path, parts);
   const east = new MemoryCluster(t);
   east.refusals.set("", "The image has no kubectl");
   const hook = `uninstall --hook -n mcs --kubeconfig=${path}/east.kubeconfig`;
@@ -241,4 +242,20 @@ test("uninstall --hook needs no kubectl, and leaves the release's other objects 
     (await east.json(`${hook} --yes`, "1. Remove … CoreDNS", "2. Delete the imported …")).namespace,
     "mcs",
   );
+  parts.use(server.faults.add({ resource: "configmaps", verbs: ["list"] }, { kind: "answer", code: 403 }));
+  await east.expect(
+    `${hook} --yes`,
+    0,
+    "…",
+    "! this cluster: … Cannot list configmaps in namespace kube-system…",
+  );
+});
+
+test("lostNameLines names ten services, and counts the others", async () => {
+  const items = Array.from({ length: 500 }, (_, at) => ({
+    metadata: { namespace: `team-${at}` },
+    endpoints: [{ hostname: "db-0" }],
+  }));
+  const lines = await lostNameLines(apiWith({ endpointslices: { items } }), "east");
+  assert.deepEqual(lines.slice(10), ["! The same applies to the pods of 490 more services"]);
 });

@@ -115,7 +115,7 @@ test("a refused export points to the page that lets a team export", async (t) =>
   await useServer(t, asTenant);
   wrapKubectl(
     t,
-    'case "$*" in *apply*) echo "Error from server (Forbidden): not for you" >&2; exit 1 ;; esac',
+    'case "$*" in *apply*) echo "Error from server (Forbidden): it is forbidden: User developer: not for you" >&2; exit 1 ;; esac',
   );
   await expectCommand("export shop/cart", 1, /not for you\n.*"Let a team export" in .* docs services/);
 });
