@@ -17,6 +17,7 @@ import { parseServiceName } from "../../../src/model/names.ts";
 import type { Member } from "../../../src/setup/members.ts";
 import { FIELD_MANAGER } from "../../../src/setup/object-api.ts";
 import type { KubeObject, Service } from "../../../src/setup/object-types.ts";
+import { apiWith, type Reply } from "../common/fake-api.ts";
 
 const session = new Session(
   { signal: new AbortController().signal, statusPort: 8310 } as SessionOptions,
@@ -24,9 +25,9 @@ const session = new Session(
 );
 const AWS = "service.beta.kubernetes.io/aws-load-balancer-";
 
-/** @param kubectl the methods that the step calls */
-function daemonWith(kubectl: object = {}): DaemonClient {
-  return { context: "east", namespace: "ns", kubectl } as DaemonClient;
+/** @param replies the objects of the cluster, by name */
+function daemonWith(replies: Readonly<Record<string, Reply>> = {}): DaemonClient {
+  return { context: "east", namespace: "ns", kubectl: { api: apiWith(replies) } } as DaemonClient;
 }
 
 function installation(
@@ -87,7 +88,8 @@ test("loadBalancerLines says whether the address is public, and when AWS needs a
     [service(external, {}, network), service({ ...external, ...internal }), nothing],
     [service({}, ofController, network), service({ ...nlb, ...internal }), nothing],
   ] as const) {
-    const lines = await loadBalancerLines(session, daemonWith({ get: async () => applied }), before, applied);
+    const daemon = daemonWith({ "causeway-gossip": applied });
+    const lines = await loadBalancerLines(session, daemon, before, applied);
     assert.match(lines.join("\n"), expected, JSON.stringify({ before, applied, lines }));
   }
 });
@@ -150,16 +152,15 @@ test("chooseClusterId keeps the id that a cluster has, and lists the steps that 
 test("findPullSecretFault accepts only the types that the kubelet reads, and says how to create the Secret", async () => {
   assert.deepEqual([undefined, "none", "login"].map(parsePullSecret), [undefined, [], ["login"]]);
   assert.throws(() => parsePullSecret("a b"), /must be the name of a Secret/);
-  const faultWith = async (tables: Readonly<Record<string, string>>) => {
-    const run = async (words: readonly string[]) => tables[words.slice(0, 3).join(" ")] ?? "";
-    return (await findPullSecretFault(session, daemonWith({ run }), "login")).join("\n");
-  };
+  const faultWith = async (replies: Readonly<Record<string, Reply>>) =>
+    (await findPullSecretFault(session, daemonWith(replies), "login")).join("\n");
+  const secretTable = (type: string) => ({ kind: "Table", rows: [{ cells: ["login", type, 1] }] });
   for (const type of ["dockerconfigjson", "dockercfg"])
-    assert.equal(await faultWith({ "get secret login": `login   kubernetes.io/${type}   1` }), "");
-  assert.match(await faultWith({ "get secret login": "login   Opaque   1" }), /got Opaque$/);
+    assert.equal(await faultWith({ login: secretTable(`kubernetes.io/${type}`) }), "");
+  assert.match(await faultWith({ login: secretTable("Opaque") }), /got Opaque$/);
   assert.match(await faultWith({}), /first:\n.* create namespace ns\n.* create secret/);
   assert.match(
-    await faultWith({ "get namespace ns": "ns Active" }),
+    await faultWith({ ns: {} }),
     /first:\n.* -n ns create secret docker-registry login --docker-server=HOST --docker-username=USER --docker-password=TOKEN$/,
   );
 });
@@ -172,14 +173,15 @@ test("findSharedCrds finds the CRDs of other projects that another tool has writ
     ["unknown.k8s.io", []],
     ["members.causeway.dev", [helm]],
   ]);
-  const getRaw = async (path: string) =>
-    JSON.stringify({ metadata: { managedFields: writers.get(path.split("/").at(-1)!) } });
+  const stored = Object.fromEntries(
+    Array.from(writers, ([name, managedFields]) => [name, { metadata: { managedFields } }]),
+  );
   const crds = [...writers.keys(), "absent.k8s.io"].map((name) => ({
     apiVersion: "",
     kind: "CustomResourceDefinition",
     metadata: { name },
   }));
-  const shared = await findSharedCrds(daemonWith({ getRaw }).kubectl, crds, new Set(writers.keys()));
+  const shared = await findSharedCrds(daemonWith(stored).kubectl, crds, new Set(writers.keys()));
   assert.deepEqual(
     Array.from(shared, ({ metadata }) => metadata.name),
     ["both.k8s.io", "unknown.k8s.io"],
