@@ -177,16 +177,17 @@ test("a sidecar uses mutual TLS for the added endpoints of a Service only with t
   await east.create("/api/v1/namespaces/shop/services", peers);
   await expectIdentity(headless, identity);
 
-  // East is drained, so both Services use the pods of west.
-  await east.kubectl.ok(
-    "-n shop annotate services orders peers causeway.dev/attach=orders causeway.dev/attach-mode=local-first",
-  );
-  t.after(() =>
-    east.kubectl.ok("-n shop annotate services orders peers causeway.dev/attach- causeway.dev/attach-mode-"),
-  );
+  // Without local pods, both Services fail over to west.
+  const attach = "-n shop annotate services orders peers";
+  await east.kubectl.ok(`${attach} causeway.dev/attach=orders causeway.dev/attach-mode=local-first`);
+  await east.kubectl.ok("-n shop scale deployment orders --replicas 0");
+  t.after(async () => {
+    await east.kubectl.ok(`${attach} causeway.dev/attach- causeway.dev/attach-mode-`);
+    await east.kubectl.ok("-n shop scale deployment orders --replicas 2");
+  });
   await untilPasses("the added endpoints", async () => {
     const found = (await endpointsOf(withIp)).map(({ cluster, isMutualTls }) => `${cluster} ${isMutualTls}`);
-    assert.deepEqual(new Set(found), new Set(["east true", "west false"]));
+    assert.deepEqual(new Set(found), new Set(["west false"]));
   });
   for (const name of [withIp, headless]) await expectIdentity(name, undefined);
 
