@@ -11,7 +11,7 @@ const shop = await openShop();
 after(() => shop[Symbol.asyncDispose]());
 
 /** The embedded API server lacks these resources. */
-const NOT_SERVED = /resourcequotas|webhookconfigurations/;
+const NOT_SERVED = /networkpolicies|resourcequotas|webhookconfigurations/;
 /** The arguments of kubectl in all code blocks, each command once. Those that only read come first. */
 const COMMANDS = new Set(
   ["## Diagnosis", "## Mitigation"]
