@@ -74,7 +74,7 @@ test("check names the pods that cannot reach the API server, and the step, until
   const controllerLog = start(parts, "certificate", `--config=${folder}/quiet.yaml`);
   cluster.answer("name=causeway-certificate", { items: [podWith({ ready: true }, "certificate")] });
   const replica = { ...podWith({ ready: false }), metadata: { name: "new" } };
-  writeFileSync(`${folder}/pods.json`, JSON.stringify({ items: [replica] }));
+  cluster.answer(/\/pods labelSelector=\S*name=causeway(?!-)/, { items: [replica] });
   const checkAfter = async (message: string): Promise<string> => {
     await eventually(message, () => controllerLog().includes(message));
     cluster.setLog(controllerLog());
