@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { cpSync, symlinkSync } from "node:fs";
+import { dirname } from "node:path";
 import { before, test } from "node:test";
 import { setRegistry } from "../../../deploy/release/package.ts";
 import { copyAssets, PROJECT } from "../../../deploy/release/project.ts";
+import { findKubectl } from "../../clients/kubectl.ts";
 import { loginByPlugin } from "../../support/login-plugin.ts";
 import { REGISTRY } from "../harness/images.ts";
 import { seconds } from "../log.ts";
@@ -43,9 +45,11 @@ test("after install, install and join, a pod reaches a service of the other clus
 
 test("with two replicas, status logs in at most three times, and check four times", async (t) => {
   const login = loginByPlugin(server.facts.kubeconfig, shell.folder);
+  // The kubectl in PATH may be the dispatcher of gcloud, which logs in by itself to find the version of the server.
+  const path = `PATH=${dirname(await findKubectl())}:$PATH`;
   await shell.run("causeway check --wait", server);
   for (const [command, limit] of Object.entries({ status: 3, check: 4 })) {
-    await shell.run(`causeway ${command} --kubeconfig ${login.kubeconfig} --request-timeout 100s`);
+    await shell.run(`${path} causeway ${command} --kubeconfig ${login.kubeconfig} --request-timeout 100s`);
     const count = login.takeCount();
     t.diagnostic(`${command}: ${count} logins`);
     assert.ok(count > 0 && count <= limit, `${command} logged in ${count} times`);
