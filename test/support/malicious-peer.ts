@@ -23,6 +23,8 @@ export interface MaliciousPeerOptions {
 type OwnFrame = Exclude<Frame, { kind: "unknown" }>;
 
 const HEARTBEAT_MS = 500;
+/** A longer interval is announced, so that the session survives while the test's process builds a large log. */
+const ANNOUNCED_MS = 5_000;
 
 /** A malicious member with a valid certificate. It sends the frames that a test chooses, over real connections. */
 export class MaliciousPeer implements AsyncDisposable {
@@ -137,6 +139,6 @@ export class MaliciousSession {
   #sendHeartbeat(): void {
     this.#heartbeatNumber += 1n;
     const number = this.#heartbeatNumber;
-    this.send({ kind: "heartbeat", number, echo: 0n, received: 0n, echoAgeUs: 0, intervalMs: HEARTBEAT_MS });
+    this.send({ kind: "heartbeat", number, echo: 0n, received: 0n, echoAgeUs: 0, intervalMs: ANNOUNCED_MS });
   }
 }
