@@ -1,11 +1,14 @@
 /** In each scene the daemon is right, so the checks of the simulation must not throw. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { AttachedServices } from "./attached.ts";
 import { checkClients } from "./judge-scene.ts";
 import { RuleChecker } from "./rule-checker.ts";
 import { CART, DB, DNS_PORT, PORTS, Scene, SECOND_MS, SETTLE_MS } from "./scene.ts";
+import { NOT_PROBED } from "./scripted-checks.ts";
+import { PROBE } from "./settings.ts";
 
 /** All pods have two ports, but west exports only one of them for the headless service. */
 async function startScene(): Promise<Scene> {
@@ -41,3 +44,21 @@ test("RuleChecker.checkRestart allows the writes of a drain that ends just after
   await new RuleChecker(scene, new AttachedServices(scene.cluster, [])).checkRestart(false);
   assert.ok(scene.cluster.writes > writes);
 });
+
+for (const [check, failure] of [
+  ["path check", { path: "unresponsive" }],
+  ["probe", { result: "unresponsive" }],
+] as const)
+  test(`the judge allows the hold of a cluster whose ${check} fails until a restart`, async () => {
+    await using scene = await startScene();
+    scene.setRules({ ...DEFAULT_RULES, tiers: [{ kind: "clusters", clusters: [WEST] }], probe: PROBE });
+    scene.setProbeResults(WEST, { ...NOT_PROBED, ...failure });
+    await scene.passTime(DEFAULT_RULES.recoveryDelay.maxMs + SETTLE_MS);
+    await scene.stop();
+    await scene.start();
+    await scene.passTime(3 * SECOND_MS);
+    assert.deepEqual(scene.cluster.reached(CART, "http"), ["10.1.0.1"]);
+    await checkClients(scene);
+    await scene.passTime(DEFAULT_RULES.recoveryDelay.initialMs);
+    assert.deepEqual(scene.cluster.reached(CART, "http"), ["10.2.0.1"]);
+  });

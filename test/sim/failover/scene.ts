@@ -282,7 +282,10 @@ export class Scene implements AsyncDisposable {
 
   /** @param onRestored called when the daemon has restored its state, before it receives anything from other clusters */
   async start(onRestored: (daemon: SimulatedDaemon) => void = () => {}): Promise<void> {
-    // A new process has no results of checks.
+    // A new process has no results of checks. A cluster that failed them therefore recovers now, and its hold begins.
+    for (const [cluster, { path, result }] of this.#probeResults)
+      if (path === "unresponsive" || (result === "unresponsive" && this.#rules?.probe !== undefined))
+        this.#changedMs.set(cluster, this.clock.now());
     this.#downNodes.delete(EAST);
     this.#probeResults.clear();
     const options = {
