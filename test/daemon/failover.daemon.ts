@@ -242,6 +242,9 @@ describe("failover", () => {
     await crashAndRestart(north);
     assert.match(await ask(north, "/explain/shop/cart"), /^west: .*weight 7$/m);
     // The daemon is ready a moment before it lists its peers.
-    await eventually(async () => assert.match(await ask(north, "/status"), /draining.*an upgrade/));
+    await eventually(async () => {
+      const peer = (await status(north)).peers.find(({ cluster }) => cluster === "west");
+      assert.partialDeepStrictEqual(peer?.restriction, { kind: "draining", reason: "an upgrade" });
+    });
   });
 });
