@@ -80,7 +80,7 @@ function dataPlaneOf(seed: number): SimulatedPlane {
  * load. With this clock it interrupts at every opportunity if the seed is odd, and otherwise never.
  */
 function replaceRealTime(seed: number): Disposable {
-  const now = performance.now.bind(performance);
+  const now = Reflect.get(performance, "now");
   let nowMs = performance.now();
   performance.now = () => {
     nowMs += (seed % 2) * TURN_BUDGET_MS;
