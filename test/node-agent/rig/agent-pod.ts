@@ -100,9 +100,13 @@ export class AgentPod implements AsyncDisposable {
       metadata: { name: FAILED_ADDRESSES_NAME },
       data,
     };
-    const sent = request(url, { method: "PATCH", headers, ca: this.#ca, agent: false }).end(
-      JSON.stringify(configMap),
-    );
+    const sent = request(url, {
+      method: "PATCH",
+      headers,
+      ca: this.#ca,
+      allowPartialTrustChain: true,
+      agent: false,
+    }).end(JSON.stringify(configMap));
     const [response] = (await once(sent, "response")) as [IncomingMessage];
     if (response.resume().statusCode! >= 300)
       throw new Error(`Cannot write the list: ${response.statusCode}`);
