@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -9,6 +9,7 @@ import type { Demo, DemoOptions, RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { type Query, queryDns } from "../../src/dns/dns-client.ts";
 import type { buildStatus } from "../../src/http/status/status.ts";
+import { messageOf } from "../../src/model/errors.ts";
 import { type Check, eventually, poll } from "../support/eventually.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
 import { EXPORTS } from "./kinds.ts";
@@ -23,6 +24,7 @@ export interface DemoClusters extends AsyncDisposable {
 }
 
 const FIRST_PORT_BASE = 20_300;
+const SHOWN_LOG_LINES = 20;
 
 export interface VersionOptions {
   /** Initial objects of a cluster, in the format of the demo's `state.json`. */
@@ -80,9 +82,17 @@ async function openSomewhere(
   });
 }
 
+/** A failure shows the daemon's reasons and the end of its log, because the log is deleted with the folder. */
 export async function ready(cluster: RunningCluster): Promise<void> {
-  const isReady = async () => (await get(cluster, "/readyz")).status === 200;
-  await eventually(`${cluster.id} is ready`, isReady);
+  try {
+    await eventually(`${cluster.id} is ready`, async () => {
+      const response = await get(cluster, "/readyz");
+      assert.equal(response.status, 200, await response.text());
+    });
+  } catch (cause) {
+    const log = readFileSync(cluster.logFile, "utf8").split("\n").slice(-SHOWN_LOG_LINES).join("\n");
+    throw new Error(`${messageOf(cause)}\n${cluster.logFile}:\n${log}`, { cause });
+  }
 }
 
 export async function crashAndRestart(cluster: RunningCluster, whileDown?: () => void): Promise<void> {
