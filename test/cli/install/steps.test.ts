@@ -120,7 +120,8 @@ test("applyServiceOptions keeps the fields of the installed Service that its new
   });
 });
 
-test("chooseClusterId keeps the id that a cluster has, and lists the steps that change it", () => {
+test("chooseClusterId keeps the id that a cluster has, and lists the steps that change it", (t) => {
+  t.mock.method(session.output, "error", () => {});
   const choose = (found: Installation, id?: string) => chooseClusterId(session, daemonWith(), id, found);
   const ownMembers = [{ metadata: { name: "old" } } as Member];
   assert.equal(choose(installation({}, { ownMembers })), "east");
