@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { allCommandsOf } from "../../clients/documents.ts";
+import { expectHistoryKept } from "../install/upgrade-checks.ts";
 import type { Shell } from "../install/user.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
 import { Client } from "../truth/client.ts";
@@ -98,6 +99,10 @@ export function testManagedShop(
     await west.kubectl.ok("-n shop annotate serviceexport orders causeway.dev/drain-");
     await untilBothServe();
   });
+
+  step("the history survives a reconciliation", () =>
+    expectHistoryKept(shell, west, "east is no longer drained", driftAndReconcile),
+  );
 
   step("a pause survives a reconciliation", async () => {
     await shell.run("causeway pause --context west --for 1h");

@@ -9,7 +9,13 @@ import { addImage, configOf } from "../harness/images.ts";
 import { cached } from "../programs/cache.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { expectReleasedPods, openShellWithRelease, releaseCommands } from "./local-release.ts";
-import { expectPropagation, listAddresses, recordAnswers, recordRequests } from "./upgrade-checks.ts";
+import {
+  expectHistoryKept,
+  expectPropagation,
+  listAddresses,
+  recordAnswers,
+  recordRequests,
+} from "./upgrade-checks.ts";
 import { exportAndReachOrders, startShop } from "./user.ts";
 
 const PREVIOUS = RELEASES[9];
@@ -18,6 +24,10 @@ const PREVIOUS_IMAGE = "causeway:0.9.0";
 const clusters = openClusters().clusters.slice(0, 2);
 const [east, west] = [clusters[0]!, clusters[1]!];
 const shell = await openShellWithRelease();
+const UPGRADES = [
+  [east, "kubectl causeway install --context east"],
+  [west, releaseCommands("Upgrade to a release with Helm")],
+] as const;
 
 /** Returns a folder with a checkout of the previous release in `source/`, and the files that its Dockerfile builds in `image/`. */
 function buildPrevious(): Promise<string> {
@@ -53,10 +63,7 @@ test("the registry's command and charts upgrade the previous release without a l
   const addresses = await listAddresses(clusters);
   const answers = await Promise.all(clusters.map((cluster) => recordAnswers(t, cluster)));
 
-  for (const [cluster, commands] of [
-    [east, "kubectl causeway install --context east"],
-    [west, releaseCommands("Upgrade to a release with Helm")],
-  ] as const) {
+  for (const [cluster, commands] of UPGRADES) {
     t.diagnostic(await shell.run(commands));
     await expectReleasedPods(cluster);
     await expectPropagation(shell, east, west, `upgraded-${cluster.id}`);
@@ -71,4 +78,13 @@ test("the registry's command and charts upgrade the previous release without a l
     );
     assert.deepEqual([...new Set(answers[at])], (await cluster.serviceImport("shop", "orders"))?.spec.ips);
   }
+});
+
+test("a repeated install and helm upgrade keep the history", async () => {
+  for (const { id } of clusters)
+    await shell.run(
+      `kubectl causeway pause --context ${id} --for 1h; kubectl causeway resume --context ${id}`,
+    );
+  for (const [cluster, commands] of UPGRADES)
+    await expectHistoryKept(shell, cluster, "no longer paused", () => shell.run(commands));
 });

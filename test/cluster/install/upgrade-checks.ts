@@ -1,4 +1,5 @@
-/** Checks that an upgrade has no effect on clients. */
+/** Checks that an upgrade has no effect on clients, or on the history. */
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { TestContext } from "node:test";
@@ -80,4 +81,24 @@ export async function expectPropagation(
     (await client.serviceImport("shop", "orders"))?.metadata.labels?.step === label || undefined;
   await waitFor(`the label ${label}`, hasLabel, WAIT);
   await exportAndReachOrders(shell, server, client);
+}
+
+/** Checks that an entry of the history stays. It reads the Lease too, because a daemon also has the entries in its memory. */
+export async function expectHistoryKept(
+  shell: Shell,
+  cluster: TestCluster,
+  message: string,
+  change: () => Promise<unknown>,
+): Promise<void> {
+  const readUidWithEntry = async (): Promise<string | undefined> => {
+    const lease = await cluster.kubectl.ok("-n causeway-system get lease causeway-history -o json");
+    return lease.includes(message)
+      ? (JSON.parse(lease) as { metadata: { uid: string } }).metadata.uid
+      : undefined;
+  };
+  const uid = await waitFor(`the stored entry "${message}"`, readUidWithEntry, WAIT);
+  await change();
+  assert.equal(await readUidWithEntry(), uid);
+  const printed = await shell.run(`kubectl causeway history --context ${cluster.id}`);
+  assert.ok(printed.includes(message), printed);
 }
