@@ -11,9 +11,9 @@ const INTRODUCTION = `# Problem codes
 <!-- Generated from src/model/problems.ts and src/problems/problem-help.ts: npm run generate:problems -->
 
 \`kubectl causeway status\` lists each problem with its code, its object and what to do. The code is also the label \`code\` of the metric \`causeway_problems\`.
-[Troubleshooting](../topics/troubleshooting.md) starts from what clients see instead.
+[Troubleshooting](../topics/troubleshooting.md) is organised by the symptoms that clients see.
 
-Words in capitals stand for your names. \`kubectl causeway check\` prints each command with them filled in.
+Words in capitals are placeholders. \`kubectl causeway check\` prints each command with the real names.
 `;
 
 const MEANINGS: Readonly<Record<Severity, string>> = {
@@ -21,7 +21,7 @@ const MEANINGS: Readonly<Record<Severity, string>> = {
     "## Critical\n\nClients fail now or soon, or a key is in the wrong hands. `status` exits with 2. A code without an alert of its own fires `CausewayProblem`.",
   warning:
     "## Warning\n\nSomething does not work as intended, but no connection is known to fail because of it. `status` exits with 1. A code without an alert of its own fires [`CausewayWarning`](../../runbooks/problems/CausewayWarning.md).",
-  info: "## Information\n\nWorth knowing, and often intended. These codes change no exit status, and fire no alert.",
+  info: "## Information\n\nThese codes report states that are often intended. They change no exit status, and fire no alert.",
 };
 
 /** If this many codes have the same next step, they get a table of their own, which states the step once. */

@@ -10,7 +10,7 @@ const INTRODUCTION = `# Settings
 
 The daemon reads these keys from \`daemon.yaml\` in ConfigMap \`causeway\`, once at its start: see [Change an installation](../topics/install-options.md#change-an-installation).
 A key such as \`gossip.heartbeatMs\` is also the flag \`--gossip-heartbeat-ms\` and the variable \`CAUSEWAY_GOSSIP_HEARTBEAT_MS\`. Flags take precedence over variables, and
-variables over the file. \`causeway daemon --config FILE --check-config=settings\` checks a file, which may have up to 1 MiB.
+variables take precedence over the file. \`causeway daemon --config FILE --check-config=settings\` checks a file, which may be up to 1 MiB in size.
 
 In a clone, \`npm run daemon -- --config FILE\` starts one daemon. A small file looks like this:
 
