@@ -181,9 +181,9 @@ spec:
                   format: date-time
                 minEpoch:
                   description: >-
-                    Refuses data of the cluster with a lower epoch than this. On this cluster's own ClusterSetMember:
-                    the epoch with which it continues. Needed only if other clusters refuse a cluster after it was
-                    restored from a backup. A decimal number below 2^64.
+                    Refuses the cluster's data if its epoch is below this value. On this cluster's own ClusterSetMember,
+                    it sets the epoch with which this cluster continues. Needed only if other clusters refuse a cluster
+                    after it was restored from a backup. A decimal number below 2^64.
                   type: string
                   maxLength: 20
                   pattern: ^(0|[1-9][0-9]{0,19})$
@@ -240,8 +240,8 @@ spec:
                       pattern: ^[ -~]*$
                 pause:
                   description: >-
-                    Only on this cluster's own ClusterSetMember: the health check, probes and node checks decide nothing for the
-                    clients of this cluster. They still run and report.
+                    Only on this cluster's own ClusterSetMember: this cluster routes its clients without the results of
+                    the health check, probes and node checks. The checks still run and report.
                   type: object
                   properties:
                     expiresAt:
@@ -535,7 +535,8 @@ spec:
                   format: int64
                   minimum: 0
                 behind:
-                  description: Number of changes of this cluster that it has not confirmed.
+                  description: >-
+                    Number of local changes that the other cluster has not confirmed.
                   type: integer
                   format: int64
                   minimum: 0

@@ -301,8 +301,9 @@ spec:
                   maximum: 10000
                 overprovisioningPercent:
                   description: >-
-                    Capacity of a tier in percent of the capacity that it needs, for mode Spill. With the default of
-                    140, a tier keeps all its traffic as long as at least 71 % (100/140) of its endpoints are ready.
+                    For mode Spill: the highest load that a pod can carry, as a percentage of its usual load. With the
+                    default of 140, a tier keeps all its traffic as long as at least 71 % (100/140) of its endpoints are
+                    ready.
                   type: integer
                   format: int32
                   default: 140
@@ -310,9 +311,9 @@ spec:
                   maximum: 1000
                 panicPercent:
                   description: >-
-                    For mode Spill. If fewer than this percentage of a tier's endpoints are ready, and all tiers
-                    together cannot carry the traffic, a cluster that works again after a single failure is used
-                    before its hold has ended, if its tier still has traffic. Failed clusters are never added.
+                    In mode Spill, a recovered cluster can skip its hold when all tiers together cannot carry the
+                    traffic. It does so if less than this percentage of its tier's endpoints is usable. The cluster must
+                    have failed only once, and its tier must still have traffic. Failed clusters are never added.
                     Default: 50. 0 turns it off.
                   type: integer
                   format: int32
@@ -384,8 +385,8 @@ spec:
                       message: leave out clusters if from is None
                 hold:
                   description: >-
-                    How long a cluster, or an endpoint that did not respond to probes, must be healthy after a failure
-                    before it receives its normal traffic again. The time doubles with each recent failure.
+                    How long a recovered cluster must stay healthy before it receives its normal traffic again. This
+                    also applies to an endpoint that failed its probes. The time doubles with each recent failure.
                   type: object
                   default:
                     initialSeconds: 5
@@ -408,8 +409,9 @@ spec:
                     # The schema has no default, because daemons up to 0.4.0 refuse a policy with this field.
                     returnSeconds:
                       description: >-
-                        Time over which a tier that has come back with fewer pods receives all its traffic, in seconds.
-                        With 0, deleted pods never count as expected pods. Default: 600.
+                        If a tier recovers with fewer pods, its missing pods gradually stop counting over this many
+                        seconds. The tier then receives all its traffic. With 0, deleted pods never count as expected
+                        pods. Default: 600.
                       type: integer
                       format: int32
                       minimum: 0
@@ -444,7 +446,7 @@ spec:
                     srv:
                       description: >-
                         Priority of SRV records. Equal (default): all have the same. Tiered: the tiers that receive
-                        traffic have the best, and the others follow in their order, so that clients which support SRV
+                        traffic have priority 0, and the others follow in their order, so that clients which support SRV
                         fail over themselves.
                       type: string
                       default: Equal
@@ -462,10 +464,10 @@ spec:
                         - Zone
                 probe:
                   description: >-
-                    If set, the daemon probes endpoints of other clusters, also with an empty value: probe: {}. An
-                    unreachable cluster whose endpoints respond keeps its traffic. A cluster whose endpoints do not
-                    respond becomes the last resort. If only some endpoints of a cluster do not respond, these are left
-                    out. Network policies must allow connections from the daemon.
+                    Makes the daemon probe endpoints of other clusters. Write probe: {} for the defaults. An unreachable
+                    cluster whose endpoints respond keeps its traffic. A cluster whose endpoints do not respond becomes
+                    the last resort. If only some endpoints of a cluster do not respond, these are left out. Network
+                    policies must allow connections from the daemon.
                   type: object
                   properties:
                     type:
@@ -520,8 +522,9 @@ spec:
                       maximum: 10
                     failures:
                       description: >-
-                        Number of successive rounds without any response after which all endpoints of the cluster count
-                        as unresponsive, and of successive failed probes after which a single endpoint does. Default: 3.
+                        An endpoint counts as unresponsive after this many successive failed probes. All endpoints of a
+                        cluster count as unresponsive after this many successive rounds without any response. Default:
+                        3.
                       type: integer
                       format: int32
                       default: 3
@@ -539,10 +542,10 @@ spec:
                     maxLeftOutPercent:
                       description: >-
                         Maximum percentage of a cluster's ready endpoints that are left out because they do not respond,
-                        rounded up. At least one endpoint stays. Default: 50. 0 leaves out none. The limit does not apply
-                        to endpoints that refuse connections, are rejected by ICMP, are on a dead node or are in an
-                        unreachable cluster. It also does not apply if all endpoints only wait for their hold and
-                        another cluster works.
+                        rounded up. At least one endpoint stays. Default: 50. 0 leaves out none. The limit does not
+                        apply to endpoints that refuse connections, are rejected by ICMP, are on a dead node or are in
+                        an unreachable cluster. It also does not apply if all endpoints have recovered and are waiting
+                        for their hold, and another cluster works.
                       type: integer
                       format: int32
                       default: 50
