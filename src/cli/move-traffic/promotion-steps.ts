@@ -1,11 +1,12 @@
 /** Writes what `planPromotion` has decided. */
 
+import { DaemonError } from "../../model/errors.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
 import { fields } from "../../text/json.ts";
 import { type DaemonClient, parseResponse } from "../common/daemon-client.ts";
-import type { Session } from "../common/session.ts";
+import { oneLine, type Session } from "../common/session.ts";
 import { annotateExport } from "./export-drain.ts";
 import { isFirstTermVersion, type PromotionPlan, type Site } from "./promotion-plan.ts";
 
@@ -81,14 +82,28 @@ async function awaitClaim(
 ): Promise<boolean> {
   // Version 0.3.0 does not see a claim that a newer version has not accepted yet.
   if (isFirstTermVersion(consenting) && !isFirstTermVersion(holder)) return true;
-  const hasArrived = async () => {
-    const claims = (await readExplanation(consenting.daemon, service))?.terms?.claims ?? [];
-    return claims.some((claim) => claim.cluster === holder.id && claim.term === term);
+  const { context, daemon } = consenting;
+  // A failed read must not end the wait, because the promotion is half done.
+  const read = async (): Promise<{ readonly hasArrived: boolean; readonly error?: string }> => {
+    try {
+      const claims = (await readExplanation(daemon, service))?.terms?.claims ?? [];
+      return { hasArrived: claims.some((claim) => claim.cluster === holder.id && claim.term === term) };
+    } catch (error) {
+      return { hasArrived: false, error: oneLine(error) };
+    }
   };
-  const missing = `${consenting.context} to receive term ${term}`;
-  if (await session.waitFor(hasArrived, (isThere) => (isThere ? undefined : missing))) return true;
+  const missing = `${context} to receive term ${term}`;
+  const { hasArrived, error } = await session.waitFor(read, (last) =>
+    last.hasArrived ? undefined : missing,
+  );
+  if (hasArrived) return true;
+  if (error !== undefined)
+    throw new DaemonError(
+      "API_UNAVAILABLE",
+      `Cannot read whether ${context} has received term ${term}, so its export does not consent yet. Repeat promote once its daemon answers: ${error}`,
+    );
   session.output.progress(
-    `${consenting.context} has not received term ${term}, so its export does not consent yet. Repeat promote once it has contact with ${holder.id}.`,
+    `${context} has not received term ${term}, so its export does not consent yet. Repeat promote once it has contact with ${holder.id}.`,
   );
   return false;
 }

@@ -3,12 +3,11 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { SUMMARIES } from "../../../src/cli/commands.ts";
-import { KubectlTransport } from "../../../src/cli/transport/kubectl-transport.ts";
-import type { ApiRequest } from "../../../src/kubernetes/client/client.ts";
 import { WEST } from "../../resolve/builders.ts";
-import { type CommandResult, causeway } from "../../support/run-command.ts";
-import { FORBIDDEN, NOT_FOUND, Refusal, type Reply, requestLine, responseOf } from "../common/fake-api.ts";
+import { causeway } from "../../support/run-command.ts";
+import { FORBIDDEN, NOT_FOUND, type Reply } from "../common/fake-api.ts";
 import { NEW_CA, OLD_CA } from "../install/authorities.ts";
+import { MARKER, Reads, runWith } from "./reads.ts";
 import { type StatusChanges, twoClusters } from "./two-clusters.ts";
 
 interface Scenario {
@@ -19,7 +18,6 @@ interface Scenario {
   readonly tolerated?: string;
 }
 
-const MARKER = "staged failure";
 const BOTH = "--contexts=east,west";
 const AS_TENANT = { "/causeway-system/pods ": FORBIDDEN };
 
@@ -62,7 +60,7 @@ const SCENARIOS: readonly Scenario[] = [
   },
 ];
 
-/** These commands read no cluster, or run until they are stopped. */
+/** `joiner` and `ui` have their own files. The others do not use the commands' client. */
 const WITHOUT_SCENARIO = [
   "completion",
   "daemon",
@@ -89,37 +87,6 @@ const TOLERATED: readonly string[] = [
   "the next steps assume the centre of a star",
 ];
 
-interface Run extends CommandResult {
-  readonly reads: readonly string[];
-}
-
-/** The reads of the run to which a transport belongs. */
-const readsOfTransport = new WeakMap<KubectlTransport, readonly string[]>();
-
-/** @param fault the read that fails, as a former run has recorded it */
-async function run(args: readonly string[], fault?: string): Promise<Run> {
-  const reads: string[] = [];
-  const counts = new Map<string, number>();
-  const { prototype } = KubectlTransport;
-  const send = Reflect.get(prototype, "request");
-  prototype.request = async function (this: KubectlTransport, request: ApiRequest) {
-    // A failed run can leave work behind, which the real transport refuses too.
-    if (readsOfTransport.getOrInsert(this, reads) !== reads) return responseOf("The command has ended");
-    if (request.method === "GET" || request.path.endsWith("reviews")) {
-      const line = requestLine(request, this.kubectl.context).replaceAll(/verify-\w{8}/g, "verify-RUN");
-      counts.set(line, (counts.get(line) ?? 0) + 1);
-      reads.push(`${line}#${counts.get(line)}`);
-      if (reads.at(-1) === fault) return new Refusal(500, MARKER).response;
-    }
-    return send.call(this, request);
-  };
-  try {
-    return { ...(await causeway(...args)), reads };
-  } finally {
-    prototype.request = send;
-  }
-}
-
 for (const { line, changes, replies = {}, tolerated = [] } of SCENARIOS)
   test(`${line} names each read that fails, and succeeds only if no more than advice depends on it`, async (t) => {
     const cluster = await twoClusters(t, changes);
@@ -127,16 +94,16 @@ for (const { line, changes, replies = {}, tolerated = [] } of SCENARIOS)
     const folder = `${cluster.folder}/report`;
     const args = [
       ...line.replace("FOLDER", folder).split(" "),
-      "--request-timeout=100s",
       ...(line.includes(BOTH) ? [] : ["--context=east"]),
     ];
-    const control = await run(args);
+    const reads = new Reads();
+    const control = await runWith(reads, args);
     assert.equal(control.code, 0, control.stdout + control.stderr);
-    assert.notDeepEqual(control.reads, []);
+    assert.notDeepEqual(reads.all, []);
     const mistakes: string[] = [];
-    for (const read of control.reads) {
+    for (const read of reads.all) {
       rmSync(folder, { recursive: true, force: true });
-      const { code, stdout, stderr } = await run(args, read);
+      const { code, stdout, stderr } = await runWith(new Reads(read), args);
       const notice = (stdout + stderr).split("\n").find((each) => each.includes(MARKER));
       if (notice === undefined) mistakes.push(`${read} is not named:\n${stdout}${stderr}`);
       else if (code === 0 && !TOLERATED.concat(tolerated).some((text) => notice.includes(text)))

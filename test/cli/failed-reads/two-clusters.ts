@@ -3,6 +3,7 @@ import type { TestContext } from "node:test";
 import { Session } from "../../../src/cli/common/session.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
 import { VERSION } from "../../../src/daemon/version.ts";
+import type { HttpSources } from "../../../src/http/server.ts";
 import type { StatusFacts } from "../../../src/problems/facts.ts";
 import { CRD_FILES, readManifests } from "../../../src/setup/deploy-files.ts";
 import { documentOf } from "../../history/builders.ts";
@@ -39,7 +40,11 @@ export type StatusChanges = (healthy: StatusFacts) => Partial<StatusFacts>;
  * process, and each of its waits makes one attempt.
  * @param changes lets the daemons report the state for which the command waits
  */
-export async function twoClusters(t: TestContext, changes?: StatusChanges): Promise<FakeCluster> {
+export async function twoClusters(
+  t: TestContext,
+  changes?: StatusChanges,
+  sourcesOf?: (cluster: string) => Partial<HttpSources>,
+): Promise<FakeCluster> {
   const parts = new AsyncDisposableStack();
   t.after(() => parts.disposeAsync());
   const daemons = CLUSTERS.flatMap(({ id, peer }) =>
@@ -52,6 +57,7 @@ export async function twoClusters(t: TestContext, changes?: StatusChanges): Prom
           trace: () => ({ cluster: id, changes: [] }),
           history: async () => documentOf([], NOW_MS, {}),
           whatIfPromoted: () => NO_CHANGE,
+          ...sourcesOf?.(id),
         },
       ];
     }),
