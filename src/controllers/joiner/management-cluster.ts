@@ -1,3 +1,4 @@
+import { LRUCache } from "lru-cache";
 import { type Logger, pino } from "pino";
 import { connectKubernetes } from "../../kubernetes/client/client.ts";
 import { parseInlineAccount } from "../../kubernetes/client/kubeconfig.ts";
@@ -27,6 +28,7 @@ export class ManagementCluster {
   readonly #api: ObjectApi;
   readonly #clock: Clock;
   readonly #log: Logger;
+  readonly #loggedNotices = new LRUCache<string, true>({ max: 1_024 });
 
   constructor(api: ObjectApi, namespace: string, clock: Clock, log: Logger) {
     this.namespace = namespace;
@@ -60,6 +62,7 @@ export class ManagementCluster {
     );
     return new ObjectApi(
       await connectKubernetes({ account, clock: this.#clock, log: pino({ enabled: false }) }),
+      { onSkipped: (notice) => this.#logSkipped(metadata.name, notice) },
     );
   }
 
@@ -98,6 +101,14 @@ export class ManagementCluster {
     } catch (error) {
       this.#log.warn({ cluster: name, problem: messageOf(error) }, "cannot record an Event");
     }
+  }
+
+  /** Logs a tolerated refusal only once, because each round repeats the read. */
+  #logSkipped(cluster: string, notice: string): void {
+    const message = notice.slice(0, MAX_MESSAGE_LENGTH);
+    const key = `${cluster} ${message}`;
+    if (!this.#loggedNotices.has(key)) this.#log.warn({ cluster, message }, "read refused and skipped");
+    this.#loggedNotices.set(key, true);
   }
 }
 
