@@ -9,6 +9,7 @@ const REPLICA = { cluster: "east", replica: "east-2" };
 
 /** A judge that has seen one service with the right value. */
 class Scene {
+  exported: readonly string[] = PODS;
   readonly rules: Rule[] = [];
   readonly judge: Judge = new Judge(
     () => this.#nowMs,
@@ -22,7 +23,7 @@ class Scene {
       this.judge.observe(
         source,
         { name: "cart", keeps },
-        { what: "answer", isEndpoints, found, expected: PODS },
+        { what: "answer", isEndpoints, found, expected: this.exported },
       );
     this.judge.start();
     this.#observe(PODS);
@@ -65,6 +66,34 @@ test("Judge allows a failover until two minutes after the paths to pods have ret
   scene.show(["a"], 100);
   assert.deepEqual(scene.show(PODS, 20), []);
   assert.deepEqual(scene.show(["a"]), ["lost"]);
+});
+
+test("Judge lets another fault delay a failback, but allows no further loss", () => {
+  for (const [found, rule] of [
+    [["a"], "stale"],
+    [["b"], "lost"],
+  ] as const) {
+    const scene = new Scene("all endpoints");
+    {
+      using _cut = scene.judge.beginFault(["east"]);
+      scene.show(["a"]);
+    }
+    {
+      using _outage = scene.judge.beginFault();
+      assert.deepEqual(scene.show(["a"], 200), []);
+    }
+    assert.equal(scene.show(found, 125)[0], rule);
+  }
+});
+
+test("Judge lets a rolling service lose all endpoints only if its exporter recently had none", () => {
+  const scene = new Scene("some endpoints");
+  scene.exported = [];
+  scene.show(PODS);
+  scene.exported = PODS;
+  assert.deepEqual(scene.show([]), []);
+  scene.show(PODS, 120);
+  assert.deepEqual(scene.show([]), ["lost"]);
 });
 
 test("Judge reports what is still wrong two minutes after the healing", () => {

@@ -55,6 +55,10 @@ export class Judge {
   readonly #differences = new Map<string, Difference>();
   /** The first right value of each view. */
   readonly #established = new Map<string, readonly string[]>();
+  /** The last value of each view. */
+  readonly #lastFound = new Map<string, string>();
+  /** When the exporters' own slices last had no endpoint for a view. */
+  readonly #emptyMs = new Map<string, number>();
   /** When a warning last explained why a source is wrong about a service. */
   readonly #warnedMs = new Map<string, number>();
   /** When a fault last ended or became survivable. Undefined until {@link start}. */
@@ -106,17 +110,8 @@ export class Judge {
     if (!isRight && isLate && !this.#isExcused(source)) this.report("stale", nameOf(source), text);
 
     if (service.keeps === "nothing") return;
-    const before = this.#established.get(key);
-    const mayChange =
-      view.isEndpoints && (service.keeps === "some endpoints" || this.#wasCut(source.cluster));
-    if (before === undefined) {
-      if (isRight && view.expected.length > 0) this.#established.set(key, view.expected);
-    } else if (isLost(before, view.found, mayChange))
-      this.report(
-        "lost",
-        `${nameOf(source)} ${service.name}`,
-        `${key}: found ${show(view.found)}, had ${show(before)}`,
-      );
+    if (this.#established.has(key)) this.#judgeLoss(key, source, service, view);
+    else if (isRight && view.expected.length > 0) this.#established.set(key, view.expected);
   }
 
   /** Returns the differences that have lasted so long that {@link observeWarnings} must be called. */
@@ -146,6 +141,22 @@ export class Judge {
     this.#onViolation({ rule, message });
   }
 
+  /** A value is judged once, when it appears. If it is allowed then but lasts too long, it is stale. */
+  #judgeLoss(key: string, source: Source, service: Pick<ServicePlan, "name" | "keeps">, view: View): void {
+    if (view.expected.length === 0) this.#emptyMs.set(key, this.#now());
+    // Without a response, a client asks the other replica.
+    if (view.found === "no response" || this.#lastFound.get(key) === show(view.found)) return;
+    this.#lastFound.set(key, show(view.found));
+    const isRolling = view.isEndpoints && service.keeps === "some endpoints";
+    // After an outage, kube-controller-manager sees the deleted pods before the new ones, and can empty the exporter's slice.
+    const wasEmptied = isRolling && this.#now() - (this.#emptyMs.get(key) ?? -Infinity) <= DEADLINE_MS;
+    if (wasEmptied && view.found !== "an error") return;
+    const before = this.#established.get(key)!;
+    if (!isLost(before, view.found, isRolling || (view.isEndpoints && this.#wasCut(source.cluster)))) return;
+    const message = `${key}: found ${show(view.found)}, had ${show(before)}, expected ${show(view.expected)}`;
+    this.report("lost", `${nameOf(source)} ${service.name}`, message);
+  }
+
   #isExcused({ replica }: Source): boolean {
     const [fault, ...others] = this.#faults.filter(({ healedMs }) => healedMs === undefined);
     if (fault === undefined) return false;
@@ -164,8 +175,7 @@ export class Judge {
 }
 
 function isLost(before: readonly string[], found: Answer, mayChange: boolean): boolean {
-  // Without a response, a client asks the other replica.
-  if (typeof found === "string") return found !== "no response";
+  if (typeof found === "string") return true;
   return mayChange ? found.length === 0 : before.some((value) => !found.includes(value));
 }
 
