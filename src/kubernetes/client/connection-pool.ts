@@ -1,3 +1,4 @@
+import { createSecureContext, type SecureContext } from "node:tls";
 import type { buildConnector as BuildConnector, Dispatcher } from "undici";
 import buildConnector from "undici/lib/core/connect.js";
 import Pool from "undici/lib/dispatcher/pool.js";
@@ -18,6 +19,8 @@ export type Purpose = "read" | "write" | "single";
 
 /** Idle connections are closed after this time, before the API server closes them after 90 s. */
 const IDLE_CONNECTION_MS = 60_000;
+
+const secureContexts = new WeakMap<TlsMaterial, SecureContext>();
 
 export async function openConnectionPools(
   server: URL,
@@ -70,13 +73,22 @@ function poolOptions(purpose: Purpose, tls: TlsMaterial, limits: ClientLimits) {
     keepAliveTimeout: IDLE_CONNECTION_MS,
     keepAliveMaxTimeout: IDLE_CONNECTION_MS,
     connect: {
-      ...tls,
+      ...withSharedContext(tls),
       preferH2: isHttp2,
       timeout: limits.requestTimeoutMs,
       keepAlive: true,
       keepAliveInitialDelay: limits.tcpKeepAliveMs,
     },
   };
+}
+
+/** Without a context, Node.js parses the certificates for each connection, and each check of a watch opens one. */
+function withSharedContext(tls: TlsMaterial): TlsMaterial & { readonly secureContext?: SecureContext } {
+  try {
+    return { ...tls, secureContext: secureContexts.getOrInsertComputed(tls, createSecureContext) };
+  } catch {
+    return tls; // The connection fails with the same error, which the request then reports.
+  }
 }
 
 /** Requests that name the same object use one new connection, one after the other, and so reach the same API server. */
