@@ -50,7 +50,9 @@ export class WatchChecks implements Disposable {
   constructor(options: WatchChecksOptions) {
     const { clock, client } = options;
     this.#options = options;
-    this.#lastRoundMs = clock.now();
+    // After a slow start, the first lists are already old.
+    const listTimes = options.informers.all.map(({ stats }) => stats.listedAtMs).filter(Number.isFinite);
+    this.#lastRoundMs = Math.min(clock.now(), ...listTimes);
     this.#removeHealthListener = client.health.onRecovery(() => {
       this.#recoveredAtMs = Math.min(this.#recoveredAtMs, clock.now());
       this.schedule();

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { status } from "../../../kubernetes/memory-api.ts";
+import { Balancer } from "./balancer.ts";
 import {
   ALL,
   EXCEPT_LEASE,
@@ -42,6 +43,21 @@ for (const [name, stalled, withinMs] of [
     assert.match(faultsOf(leader), /delivered no events/);
   });
 }
+
+test("after a slow start, the first check is due 70 s after the oldest list", async () => {
+  await using scene = new HalfFailureScene();
+  const balancer = new Balancer(scene.api, scene.clock);
+  await scene.start();
+  balancer.list = async (request, onItem) => {
+    if (request.path.endsWith("/services")) await scene.clock.sleep(50_000);
+    return scene.api.list(request, onItem);
+  };
+  await scene.connect(balancer);
+  await scene.clock.advance(15_000);
+  assert.equal(balancer.counts.checks, 0);
+  await scene.clock.advance(10_000);
+  assert.equal(balancer.counts.checks, KIND_COUNT);
+});
 
 test("a check moves no watch to a sick server that the balancer keeps using", async () => {
   await using scene = new HalfFailureScene();
