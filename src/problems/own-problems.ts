@@ -77,7 +77,8 @@ export function findOwnProblems({ self, members, dns, api, nowMs }: OwnFacts): r
       `A follower has no connection to the leader ${holder}, so one of them may miss changes of services`,
     );
   }
-  if (self.numberingProblem !== undefined) {
+  // A claim can fail just after the loss of the Lease, and a follower never repeats it.
+  if (self.sequencer && self.numberingProblem !== undefined) {
     add("NotNumbered", `Other clusters get no changes from here: ${self.numberingProblem}`);
   }
   if (self.memberPoliciesLost) {

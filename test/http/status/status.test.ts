@@ -458,6 +458,11 @@ for (const { what, given, found } of problemCases) {
   });
 }
 
+test("buildStatus does not report the failed epoch claim of a former leader", () => {
+  const numberingProblem = "This replica is not the leader, and may not write";
+  assert.deepEqual(problemCodes({ self: { ...base.self, sequencer: false, numberingProblem } }), []);
+});
+
 test("buildStatus says whether the certificate expires or has expired", () => {
   const messageAt = (certificateNotAfterMs: number) =>
     buildStatus(facts({ self: { ...base.self, certificateNotAfterMs } })).problems[0]!.message;
