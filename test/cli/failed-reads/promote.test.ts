@@ -108,6 +108,9 @@ for (const scenario of SCENARIOS)
 test("promote completes a first promotion if a read fails between its two writes", async (t) => {
   const promote = await prepare(t, SCENARIOS[0]!);
   (Reflect.get(Session.prototype, "poll") as Mock<Session["poll"]>).mock.restore(); // Let the wait repeat its read.
-  const { code, output, writes } = await promote(new Reads("east /explain/shop/cart#2"));
+  const failing = "east /explain/shop/cart#2";
+  const reads = new Reads(failing);
+  const { code, output, writes } = await promote(reads);
+  assert.ok(reads.all.includes(failing), reads.all.join("\n"));
   assert.deepEqual([code, writes], [0, SCENARIOS[0]!.writes], output);
 });

@@ -86,14 +86,21 @@ test("Judge lets another fault delay a failback, but allows no further loss", ()
   }
 });
 
-test("Judge lets a rolling service lose all endpoints only if its exporter recently had none", () => {
-  const scene = new Scene("some endpoints");
-  scene.exported = [];
-  scene.show(PODS);
-  scene.exported = PODS;
-  assert.deepEqual(scene.show([]), []);
-  scene.show(PODS, 120);
-  assert.deepEqual(scene.show([]), ["lost"]);
+test("Judge lets a rolling service lose all endpoints once and briefly, if its exporter had none", () => {
+  const emptied = (): Scene => {
+    const scene = new Scene("some endpoints");
+    scene.exported = [];
+    scene.show(PODS);
+    scene.exported = PODS;
+    scene.judge.beginFault();
+    assert.deepEqual(scene.show([]), []);
+    return scene;
+  };
+  assert.deepEqual(emptied().show([], 125), ["lost"]);
+  assert.deepEqual(emptied().show("an error"), ["lost"]);
+  const refilled = emptied();
+  refilled.show(PODS);
+  assert.deepEqual(refilled.show([]), ["lost"]);
 });
 
 test("Judge reports what is still wrong two minutes after the healing", () => {

@@ -57,7 +57,7 @@ export class Judge {
   readonly #established = new Map<string, readonly string[]>();
   /** The last value of each view. */
   readonly #lastFound = new Map<string, string>();
-  /** When the exporters' own slices last had no endpoint for a view. */
+  /** When the exporters' own slices last had no endpoint for a view. It excuses only one loss. */
   readonly #emptyMs = new Map<string, number>();
   /** When a warning last explained why a source is wrong about a service. */
   readonly #warnedMs = new Map<string, number>();
@@ -141,12 +141,17 @@ export class Judge {
     this.#onViolation({ rule, message });
   }
 
-  /** A value is judged once, when it appears. If it is allowed then but lasts too long, it is stale. */
+  /** A failover is judged when it appears, and is stale if it lasts too long. An empty view is judged each time. */
   #judgeLoss(key: string, source: Source, service: Pick<ServicePlan, "name" | "keeps">, view: View): void {
     if (view.expected.length === 0) this.#emptyMs.set(key, this.#now());
     // Without a response, a client asks the other replica.
-    if (view.found === "no response" || this.#lastFound.get(key) === show(view.found)) return;
+    if (view.found === "no response") return;
+    const last = this.#lastFound.get(key);
     this.#lastFound.set(key, show(view.found));
+    if (view.found.length > 0) {
+      if (last === show(view.found)) return;
+      if (last === show([])) this.#emptyMs.delete(key);
+    }
     const isRolling = view.isEndpoints && service.keeps === "some endpoints";
     // After an outage, kube-controller-manager sees the deleted pods before the new ones, and can empty the exporter's slice.
     const wasEmptied = isRolling && this.#now() - (this.#emptyMs.get(key) ?? -Infinity) <= DEADLINE_MS;
