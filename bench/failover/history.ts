@@ -24,8 +24,6 @@ const LEASE = { namespace: "causeway-system", name: "causeway-history" };
 /** The daemon has stored its entries after this time. */
 const STORED_MS = 40_000;
 
-type Round = readonly [own: Death, released: Death];
-
 async function readHistory({ ports }: RunningCluster): Promise<HistoryDocument> {
   const response = await fetch(`http://${DEMO_HOST}:${ports.http}/history`, {
     headers: { connection: "close" },
@@ -33,18 +31,12 @@ async function readHistory({ ports }: RunningCluster): Promise<HistoryDocument> 
   return (await response.json()) as HistoryDocument;
 }
 
-/** Both versions fail over at the same time, because the speed of a machine varies more than they differ. */
-async function failOver(own: Demo, released: Demo, services: number, countsEntries: boolean): Promise<Round> {
-  await Promise.all([prepare(own, services), prepare(released, services)]);
-  const sinceMs = Date.now();
-  const stopWest = (demo: Demo) => silentDeath(clusterOf(demo, "west"), clusterOf(demo, "north"));
-  const round = await Promise.all([stopWest(own), stopWest(released)]);
-  if (countsEntries) await returnAndCountEntries(own, services, sinceMs);
-  return round;
-}
-
-async function returnAndCountEntries(demo: Demo, services: number, sinceMs: number): Promise<void> {
+async function failOver(demo: Demo, services: number, countsEntries: boolean): Promise<Death> {
   const [west, north] = [clusterOf(demo, "west"), clusterOf(demo, "north")];
+  await prepare(demo, services);
+  const sinceMs = Date.now();
+  const death = await silentDeath(west, north);
+  if (!countsEntries) return death;
   using watch = new SliceWatch(north, "west");
   signal(west, "SIGCONT");
   await until(() => watch.readyCount >= services);
@@ -53,6 +45,7 @@ async function returnAndCountEntries(demo: Demo, services: number, sinceMs: numb
   for (const { count, message } of entries) console.log(`  ${String(count).padStart(6)}  ${message}`);
   assert.ok(entries.reduce((sum, { count }) => sum + count, 0) >= 2 * services, "moves are missing");
   checkFigure("entries for the failover and its return", entries.length, "", { atMost: 10 });
+  return death;
 }
 
 async function measureMemory(demo: Demo, probe: ProcessProbe): Promise<void> {
@@ -88,12 +81,11 @@ const services = integer("--services", values.services, 1, 9_990);
 const roundCount = integer("--rounds", values.rounds, 1, 100);
 enterOwnNetwork();
 using bundles = await buildBundles();
-const rounds: Round[] = [];
+const rounds: (readonly [own: Death, released: Death])[] = [];
 for (let round = 0; round < roundCount; round += 1) {
-  console.log(`${services} services: this version beside the last release`);
-  const compareWith = (own: Demo) =>
-    withDemoOf(bundles.released, (released) => failOver(own, released, services, round === 0));
-  rounds.push(await withDemoOf(bundles.own, compareWith));
+  console.log(`${services} services: this version, then the last release`);
+  const own = await withDemoOf(bundles.own, (demo) => failOver(demo, services, round === 0));
+  rounds.push([own, await withDemoOf(bundles.released, (demo) => failOver(demo, services, false))]);
 }
 for (const [what, field] of [
   ["CPU time until the last service has moved", "cpuMs"],

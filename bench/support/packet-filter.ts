@@ -33,13 +33,12 @@ export function dropPacketsTo(pid: number): Disposable {
         .split(/\s+/)
         .slice(3, 5)
         .map((address) => address.split(":").at(-1));
-      return `INPUT -p tcp --dport ${local} ${remote === "*" ? "" : `--sport ${remote}`} -j DROP`;
+      return `-A INPUT -p tcp --dport ${local} ${remote === "*" ? "" : `--sport ${remote}`} -j DROP`;
     });
-  changeRules("--append", rules);
-  return { [Symbol.dispose]: () => changeRules("--delete", rules) };
+  setRules(rules);
+  return { [Symbol.dispose]: () => setRules([]) };
 }
 
-function changeRules(action: "--append" | "--delete", rules: readonly string[]): void {
-  const lines = ["*filter", ...rules.map((rule) => `${action} ${rule}`), "COMMIT", ""];
-  execFileSync("iptables-restore", ["--noflush"], { input: lines.join("\n") });
+function setRules(rules: readonly string[]): void {
+  execFileSync("iptables-restore", { input: ["*filter", ...rules, "COMMIT", ""].join("\n") });
 }
