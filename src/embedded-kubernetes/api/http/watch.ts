@@ -36,6 +36,8 @@ export interface WatchParts {
 }
 
 const INITIAL_EVENTS_END = "k8s.io/initial-events-end";
+/** A long replay is sent in parts, so that the server still answers other requests, such as the renewal of a Lease. */
+const EVENTS_PER_TURN = 500;
 
 /** An open watch: a response that gets a line for each change of the selected objects. */
 export class Watch {
@@ -43,6 +45,8 @@ export class Watch {
   readonly #matches: (object: KubeObject) => boolean;
   readonly #ended = new AbortController();
   #subscription: Disposable | undefined;
+  /** The rest of the replay, and the changes that wait behind it. */
+  #backlog: ObjectEvent[] = [];
   #sentBytes = 0;
   #hasSentColumns = false;
   #isSilent = false;
@@ -97,22 +101,33 @@ export class Watch {
     const after = Math.max(api.revision, from);
     try {
       if (sendsInitial === null ? from === 0 : isTrue(sendsInitial)) this.#sendInitial();
-      else if (from > 0)
-        for (const event of api.revisions.since(this.resource, from)) this.#sendChange(event);
+      else if (from > 0) this.#backlog = Array.from(api.revisions.since(this.resource, from));
     } catch (error) {
       if (!isStatus(error, "Expired")) throw error;
       this.#fail(error);
       return;
     }
+    this.#sendBacklog();
     if (sendsInitial !== null && hasBookmarks)
       this.#sendBookmark({ annotations: { [INITIAL_EVENTS_END]: "true" } });
     this.#subscription = api.revisions.subscribe((event) => {
       if (event.revision <= after) return;
-      if (event.resource === this.resource) this.#sendChange(event);
+      if (event.resource === this.resource) this.#sendInOrder(event);
       else if (isRedefinition(event, this.resource)) this.#end();
     });
     void this.#endAfter(timeoutMs);
     if (hasBookmarks) void this.#sendBookmarks();
+  }
+
+  #sendBacklog(): void {
+    if (this.#ended.signal.aborted) return;
+    for (const event of this.#backlog.splice(0, EVENTS_PER_TURN)) this.#sendChange(event);
+    if (this.#backlog.length > 0) setImmediate(() => this.#sendBacklog());
+  }
+
+  #sendInOrder(event: ObjectEvent): void {
+    if (this.#backlog.length > 0) this.#backlog.push(event);
+    else this.#sendChange(event);
   }
 
   #sendInitial(): void {
@@ -154,6 +169,7 @@ export class Watch {
   }
 
   #sendBookmark(more: Pick<ObjectMeta, "annotations">): void {
+    if (this.#backlog.length > 0) return; // The client would skip the events that it has not received yet.
     const { api, served, form } = this.#parts;
     const { definition, version } = served;
     const metadata = { ...more, resourceVersion: String(api.revision) };
