@@ -112,8 +112,7 @@ export class Watch {
       this.#sendBookmark({ annotations: { [INITIAL_EVENTS_END]: "true" } });
     this.#subscription = api.revisions.subscribe((event) => {
       if (event.revision <= after) return;
-      if (event.resource === this.resource) this.#sendInOrder(event);
-      else if (isRedefinition(event, this.resource)) this.#end();
+      if (event.resource === this.resource || isRedefinition(event, this.resource)) this.#sendInOrder(event);
     });
     void this.#endAfter(timeoutMs);
     if (hasBookmarks) void this.#sendBookmarks();
@@ -121,13 +120,19 @@ export class Watch {
 
   #sendBacklog(): void {
     if (this.#ended.signal.aborted) return;
-    for (const event of this.#backlog.splice(0, EVENTS_PER_TURN)) this.#sendChange(event);
+    for (const event of this.#backlog.splice(0, EVENTS_PER_TURN)) this.#sendOrEnd(event);
     if (this.#backlog.length > 0) setImmediate(() => this.#sendBacklog());
   }
 
   #sendInOrder(event: ObjectEvent): void {
     if (this.#backlog.length > 0) this.#backlog.push(event);
-    else this.#sendChange(event);
+    else this.#sendOrEnd(event);
+  }
+
+  /** @param event a change of the watched kind, or of its CRD */
+  #sendOrEnd(event: ObjectEvent): void {
+    if (event.resource === this.resource) this.#sendChange(event);
+    else this.#end();
   }
 
   #sendInitial(): void {
