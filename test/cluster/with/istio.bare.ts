@@ -208,11 +208,6 @@ test("an istiod that sees all clusters has the addresses of causeway status, and
   await east.kubectl.ok("-n istio-system label secret west istio/multiCluster=true");
   const values = readFileSync(`${shell.folder}/deploy/with/istio/istiod-values.yaml`, "utf8");
   istiod = await startIstiod(program, east, (parse(values) as { env: Record<string, string> }).env);
-  // If istiod's queue has a cluster's EndpointSlices and ServiceImport before the Service, it needs the page's remedy.
-  // See `onServiceEvent` in Istio's serviceimportcache.go, which does not rebuild the endpoints.
-  await expectPods("outbound|80||orders.shop.svc.cluster.local", east, west);
-  const [remedy] = /kubectl annotate [^`]+/.exec(readFileSync("deploy/with/istio/README.md", "utf8"))!;
-  for (const cluster of [east, west]) await shell.run(remedy, cluster);
   await expectPods(HTTP, east, west);
   await expectSameAsStatus();
   const services = (await requestIstiod(east, "/debug/mcsz")) as Record<string, unknown>[];
