@@ -123,6 +123,17 @@ test("a Lease that stays silent causes fewer and fewer checks", async () => {
   assert.equal(leader.balancer.counts.checks, 5 * KIND_COUNT);
 });
 
+test("a leader with a late renewal starts no checks until it has lost the Lease", async () => {
+  await using scene = new HalfFailureScene();
+  const leader = await scene.start();
+  scene.api.fault = ({ verb }) => (verb === "update" ? status(504, "Timeout", "too slow") : undefined);
+  while (leader.elector.isLeader) {
+    assert.equal(leader.balancer.counts.checks, 0);
+    await scene.clock.advance(100);
+  }
+  assert.equal(leader.balancer.counts.checks, KIND_COUNT);
+});
+
 test("each restore of etcd without an outage causes one list of each kind", async () => {
   await using scene = new HalfFailureScene();
   const leader = await scene.start();
