@@ -82,6 +82,23 @@ function expectSameAsStatus(): Promise<void> {
   });
 }
 
+/**
+ * Takes the page's remedy in the clusters that istiod's log names. If a starting istiod processes a slice before its Service, it
+ * hides the endpoints from other clusters: see `EndpointDiscoverabilityPolicy` in Istio's serviceexportcache.go.
+ */
+async function repairMissedEndpoints(): Promise<void> {
+  await untilPasses("istiod to know the import in both clusters", async () => {
+    const services = (await requestIstiod(east, "/debug/mcsz")) as Record<string, unknown>[];
+    assert.equal(services.filter((each) => each.ClusterSetVIP).length, 2);
+  });
+  const page = readFileSync(`${shell.folder}/deploy/with/istio/README.md`, "utf8");
+  const [remedy] = /kubectl -n shop annotate endpointslices [^`]+/.exec(page)!;
+  const logged = readFileSync(`${east.facts.folder}/istiod.log`, "utf8");
+  for (const cluster of [east, west])
+    if (logged.includes(`failed processing add event for ServiceImport shop/orders in cluster ${cluster.id}`))
+      log(await shell.run(remedy, cluster));
+}
+
 test("by default, a sidecar knows no derived Service, and leaves the ClusterSet IP to kube-proxy", async () => {
   await expectResponse(east, west);
   await shell.run("kubectl apply -f deploy/examples/orders.yaml -f deploy/examples/orders-export.yaml", east);
@@ -208,6 +225,7 @@ test("an istiod that sees all clusters has the addresses of causeway status, and
   await east.kubectl.ok("-n istio-system label secret west istio/multiCluster=true");
   const values = readFileSync(`${shell.folder}/deploy/with/istio/istiod-values.yaml`, "utf8");
   istiod = await startIstiod(program, east, (parse(values) as { env: Record<string, string> }).env);
+  await repairMissedEndpoints();
   await expectPods(HTTP, east, west);
   await expectSameAsStatus();
   const services = (await requestIstiod(east, "/debug/mcsz")) as Record<string, unknown>[];
