@@ -55,17 +55,14 @@ export class Observer {
   }
 
   membersChanged(members: readonly MemberView[] = this.#members): void {
-    const { self, kubernetes, pipeline, clock } = this.#options;
+    const { self, kubernetes, clock } = this.#options;
     const nowMs = clock.wall();
     this.#members = members;
     const drains = members.flatMap((member) =>
       drainStates(member.cluster, trafficRestrictionOf(member, kubernetes.policyOf(member.cluster)), nowMs),
     );
-    this.#update(
-      "members",
-      [...members.flatMap(peerStates), ...drains, ...pauseStates(self, pipeline.resolver.pause)],
-      nowMs,
-    );
+    const pauses = pauseStates(self, kubernetes.policyOf(self).pause, nowMs);
+    this.#update("members", [...members.flatMap(peerStates), ...drains, ...pauses], nowMs);
   }
 
   serviceChanged({ service, before, after, shift, atMs }: ReportedChange): void {

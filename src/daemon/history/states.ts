@@ -41,8 +41,8 @@ export function drainStates(
   return [{ kind: "drain", object: cluster, level: "info", message }];
 }
 
-export function pauseStates(cluster: string, pause: Pause | undefined): readonly State[] {
-  if (pause === undefined) return [];
+export function pauseStates(cluster: string, pause: Pause | undefined, nowMs: number): readonly State[] {
+  if (pause === undefined || (pause.endsAtMs ?? Infinity) <= nowMs) return [];
   return [
     {
       kind: "pause",

@@ -52,6 +52,20 @@ test("drains, pauses and promotions are no failures, and a drain ends by the dae
   );
 });
 
+test("the history has the real duration of a short pause, and the end of one that expires", async () => {
+  await using east = new RecordingCluster();
+  await east.start();
+  east.cluster.setMember(EAST, { pause: {} });
+  await east.pass(1);
+  assert.deepEqual(await east.lines(), ["- The checks of east are paused (ongoing)"]);
+  east.cluster.setMember(EAST, {});
+  await east.pass(20);
+  assert.equal((await east.lines())[1], "✓ The checks of east are no longer paused (after 1 s)");
+  east.cluster.setMember(EAST, { pause: { expiresAt: new Date(east.clock.wall() + 60_000).toISOString() } });
+  await east.pass(70);
+  assert.match((await east.lines())[3]!, /no longer paused \(after 1 min/);
+});
+
 test("the history has the beginning and the end of each critical problem, and no other warning", async () => {
   await using east = new RecordingCluster();
   await east.start();
