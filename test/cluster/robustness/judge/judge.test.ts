@@ -86,6 +86,18 @@ test("Judge lets another fault delay a failback, but allows no further loss", ()
   }
 });
 
+test("Judge lets a delayed failback happen in steps", () => {
+  const scene = new Scene("all endpoints");
+  {
+    using _cut = scene.judge.beginFault(["east"]);
+    scene.show(["c"]);
+  }
+  using _outage = scene.judge.beginFault();
+  scene.show(["c"], 200);
+  assert.deepEqual(scene.show(["a", "c"]), []);
+  assert.deepEqual(scene.show(["c"]), ["lost"]);
+});
+
 test("Judge lets a rolling service lose all endpoints once and briefly, if its exporter had none", () => {
   const emptied = (): Scene => {
     const scene = new Scene("some endpoints");

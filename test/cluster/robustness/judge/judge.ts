@@ -56,7 +56,7 @@ export class Judge {
   /** The first right value of each view. */
   readonly #established = new Map<string, readonly string[]>();
   /** The last value of each view. */
-  readonly #lastFound = new Map<string, string>();
+  readonly #lastFound = new Map<string, Answer>();
   /** When the exporters' own slices last had no endpoint for a view. It excuses only one loss. */
   readonly #emptyMs = new Map<string, number>();
   /** When a warning last explained why a source is wrong about a service. */
@@ -147,10 +147,10 @@ export class Judge {
     // Without a response, a client asks the other replica.
     if (view.found === "no response") return;
     const last = this.#lastFound.get(key);
-    this.#lastFound.set(key, show(view.found));
-    if (view.found.length > 0) {
-      if (last === show(view.found)) return;
-      if (last === show([])) this.#emptyMs.delete(key);
+    this.#lastFound.set(key, view.found);
+    if (view.found.length > 0 && typeof last === "object") {
+      if (last.length === 0) this.#emptyMs.delete(key);
+      else if (!isLost(last, view.found, false)) return;
     }
     const isRolling = view.isEndpoints && service.keeps === "some endpoints";
     // After an outage, kube-controller-manager sees the deleted pods before the new ones, and can empty the exporter's slice.
