@@ -23,6 +23,8 @@ const LEASES: ResourceName = "leases.coordination.k8s.io";
 const LEASE = { namespace: "causeway-system", name: "causeway-history" };
 /** The daemon has stored its entries after this time. */
 const STORED_MS = 40_000;
+/** V8 discards unused code at any time, which frees more than the history takes. `NODE_OPTIONS` does not accept this flag. */
+const KEEP_CODE = "process.getBuiltinModule('node:v8').setFlagsFromString('--no-flush-bytecode')";
 
 async function readHistory({ ports }: RunningCluster): Promise<HistoryDocument> {
   const response = await fetch(`http://${DEMO_HOST}:${ports.http}/history`, {
@@ -49,14 +51,19 @@ async function failOver(demo: Demo, services: number, countsEntries: boolean): P
 }
 
 async function measureMemory(demo: Demo, probe: ProcessProbe): Promise<void> {
-  const north = clusterOf(demo, "north");
-  const liveMib = async (): Promise<number> => {
-    await sleep(STORED_MS);
-    const { heapUsed, external } = (await probe.read(north.daemon.pid!)).memory;
+  const [north, east] = [clusterOf(demo, "north"), clusterOf(demo, "east")];
+  const liveMibOf = async ({ daemon }: RunningCluster): Promise<number> => {
+    await probe.read(daemon.pid!); // Some buffers are freed only after the first collection.
+    const { heapUsed, external } = (await probe.read(daemon.pid!)).memory;
     return (heapUsed + external) / 2 ** 20;
   };
-  await readHistory(north);
-  const emptyMib = await liveMib();
+  // A new daemon also grows as V8 compiles its code. So north is compared with east, whose history stays empty.
+  const extraMib = async (): Promise<number> => {
+    await sleep(STORED_MS);
+    return (await liveMibOf(north)) - (await liveMibOf(east));
+  };
+  for (const cluster of [north, east]) await readHistory(cluster);
+  const emptyMib = await extraMib();
   const untilMs = Date.now();
   const changes = Array.from({ length: 1_500 }, (_, at) =>
     change(`team${at % 100}/s${at}`, untilMs - (1_500 - at) * 10_000, "ok"),
@@ -64,14 +71,13 @@ async function measureMemory(demo: Demo, probe: ProcessProbe): Promise<void> {
   const annotations = { "causeway.dev/history": JSON.stringify({ ...record(changes), untilMs }) };
   const lease = north.api.storage.get(LEASES, LEASE)!;
   north.api.storage.update(LEASES, { ...lease, metadata: { ...lease.metadata, annotations } });
+  await readHistory(north); // The request makes the daemon read the Lease, but the response may not wait for that.
+  const fullMib = await extraMib();
   const { entries, dropped } = await readHistory(north);
   assert.ok(dropped.length > 0, "the history is not full");
-  checkFigure(
-    `live memory of a full history, ${entries.length} entries`,
-    (await liveMib()) - emptyMib,
-    " MiB",
-    { atMost: 5 },
-  );
+  checkFigure(`live memory of a full history, ${entries.length} entries`, fullMib - emptyMib, " MiB", {
+    atMost: 5,
+  });
 }
 
 const { values } = parseArgs({
@@ -94,5 +100,5 @@ for (const [what, field] of [
   const ratios = rounds.map(([own, released]) => own[field] / released[field]);
   checkFigure(what, percentile(ratios, 0.5), " × release", { atMost: 1.05 });
 }
-using probe = new ProcessProbe("--expose-gc");
+using probe = new ProcessProbe("--expose-gc", `--import=data:text/javascript,${KEEP_CODE}`);
 await withDemoOf(bundles.own, (demo) => measureMemory(demo, probe));
