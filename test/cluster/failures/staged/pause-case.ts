@@ -46,7 +46,7 @@ export const PAUSED_CHECKS: Case = {
       shop,
       async apply() {
         for (const pod of shop.pods) {
-          await Promise.all((await shop.addPods([pod.node])).map(refuseDaemon));
+          await refuseDaemon(await shop.addListeningPod(pod.node));
           await shop.removePods([pod]);
         }
         await rollOut(client, SYSTEM, "causeway");

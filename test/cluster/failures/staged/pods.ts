@@ -42,6 +42,13 @@ export async function until(what: string, check: () => unknown, timeoutMs = 120_
   await waitFor(what, passes, { timeoutMs });
 }
 
+/** Waits until a pod accepts a connection from its node at port 42. */
+export function untilListening({ name, address, node }: Pod): Promise<void> {
+  return until(`pod ${name} to listen`, () =>
+    run("ip", ["netns", "exec", node.namespace, "nc", "-z", "-w", "1", address, "42"]),
+  );
+}
+
 /** Waits until kube-proxy on a node sends connections to each of the pods. */
 export function untilRulesExist(node: NodeFacts, pods: readonly Pod[]): Promise<void> {
   const parts = pods.map(({ address }) => `${address}:`);

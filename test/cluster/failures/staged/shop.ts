@@ -11,6 +11,7 @@ import {
   SHOP_POD,
   startPods,
   until,
+  untilListening,
   untilServiceRulesExist,
 } from "./pods.ts";
 import { PORT_NAME, type Route, type Routes } from "./routes.ts";
@@ -111,6 +112,16 @@ export class Shop implements AsyncDisposable {
     const added = await startPods(this.server, this.namespace, APP, nodes, this.#options.podSpec ?? SHOP_POD);
     this.pods = [...this.pods, ...added];
     return added;
+  }
+
+  /** The pods have no readiness probe, so they are ready before they listen. This one joins the Services only when it listens. */
+  async addListeningPod(node: Pod["node"]): Promise<Pod> {
+    const spec = this.#options.podSpec ?? SHOP_POD;
+    const pod = (await startPods(this.server, this.namespace, `new-${APP}`, [node], spec))[0]!;
+    await untilListening(pod);
+    await this.server.kubectl.ok(`-n ${this.namespace} label --overwrite pod ${pod.name} app=${APP}`);
+    this.pods = [...this.pods, pod];
+    return pod;
   }
 
   async removePods(pods = this.pods): Promise<void> {
