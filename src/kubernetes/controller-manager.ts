@@ -6,15 +6,15 @@ import { ClusterPropertyController } from "./clusterset-member/cluster-property-
 import { ClusterSetMemberController } from "./clusterset-member/clusterset-member-controller.ts";
 import type { FollowedTerms } from "./clusterset-member/followed-terms.ts";
 import type { RetainedKinds } from "./crd-removal/retained-kinds.ts";
-import type { LocalLocation } from "./informer/local-location.ts";
+import { FailoverPolicyController } from "./failover-policy/failover-policy-controller.ts";
+import type { FailoverPolicyIndex } from "./failover-policy/failover-policy-index.ts";
+import type { LocalLocation } from "./local-cluster/local-location.ts";
 import type { Priority } from "./reconcile/concurrency-limiter.ts";
 import type { ControllerContext } from "./reconcile/controller-context.ts";
 import { ServiceEntryController } from "./service-entry/service-entry-controller.ts";
 import { ExportStatusController } from "./service-export/export-status-controller.ts";
 import { ServiceExportController } from "./service-export/service-export-controller.ts";
 import type { ClusterSetIps } from "./service-import/clusterset-ip-lookup.ts";
-import { FailoverPolicyController } from "./service-import/failover-policy-controller.ts";
-import type { FailoverPolicyIndex } from "./service-import/failover-policy-index.ts";
 import { ServiceImportController } from "./service-import/service-import-controller.ts";
 
 /** Values that are derived from the informers' caches. */

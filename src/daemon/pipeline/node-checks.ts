@@ -3,7 +3,7 @@ import type { Config } from "../../config/config.ts";
 import { completeHandshake, type Handshakes } from "../../health/handshake/handshakes.ts";
 import { NodeCheck, pickReferences } from "../../health/own-nodes.ts";
 import type { Informer } from "../../kubernetes/informer/informer.ts";
-import { NodeSample } from "../../kubernetes/informer/node-sample.ts";
+import { NodeSample } from "../../kubernetes/local-cluster/node-sample.ts";
 import type { NodeObject } from "../../kubernetes/objects/types.ts";
 import type { ExportNodes } from "../../kubernetes/service-export/export-nodes.ts";
 import { isEndpointAddress, parseAddress } from "../../model/network/address.ts";

@@ -5,7 +5,7 @@ import type { ClusterWarning } from "../../problems/facts.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { fields, text } from "../../text/json.ts";
 import type { KubeClient } from "../client/client.ts";
-import type { LocalCluster } from "../informer/local-cluster.ts";
+import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { CLUSTER_PROPERTIES, objectPath } from "../objects/resources.ts";
 import { CLUSTER_ID_PROPERTY } from "./cluster-property-controller.ts";
 

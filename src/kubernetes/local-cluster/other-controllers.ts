@@ -1,8 +1,8 @@
 import { byText } from "../../model/names.ts";
 import type { ClusterWarning } from "../../problems/facts.ts";
 import { KeyIndex } from "../../runtime/key-index.ts";
-import type { Informers } from "./informers.ts";
-import { otherImporterOf } from "./slice-owner.ts";
+import type { Informers } from "../informer/informers.ts";
+import { otherImporterOf } from "../informer/slice-owner.ts";
 
 /** Limits the number of warnings, because the names of controllers come from labels, which any user can set. */
 const MAX_REPORTED_CONTROLLERS = 10;

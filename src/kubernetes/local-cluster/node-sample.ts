@@ -1,5 +1,5 @@
+import type { Lister } from "../informer/lister.ts";
 import type { NodeObject } from "../objects/types.ts";
-import type { Lister } from "./lister.ts";
 
 /** Picks a few nodes. A node that it does not pick must have no effect on the result. */
 type PickNodes = (nodes: readonly NodeObject[]) => readonly NodeObject[];

@@ -7,7 +7,7 @@ import { timeText } from "../../runtime/format-time.ts";
 import { isSameJson, type JsonObject, omit, text } from "../../text/json.ts";
 import { isLabelValue } from "../../text/label-syntax.ts";
 import { listText } from "../../text/printable.ts";
-import type { Informers } from "./informers.ts";
+import type { Informers } from "../informer/informers.ts";
 import { NodeZones } from "./node-zones.ts";
 
 export interface LocationOptions {

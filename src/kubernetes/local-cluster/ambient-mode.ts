@@ -1,6 +1,6 @@
 import { ISTIO_MODE_LABEL } from "../../model/well-known-labels.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import type { Informers } from "./informers.ts";
+import type { Informers } from "../informer/informers.ts";
 
 /** Each change of the mode rewrites the derived Services of all tenants, so a tenant's label must not be able to change it often. */
 const END_DELAY_MS = 600_000;
