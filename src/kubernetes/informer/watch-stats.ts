@@ -18,6 +18,8 @@ export class WatchStats {
   lastHeardMs: number | undefined;
   /** Monotonic time at which the last complete list began. Periodic lists do not count: they may come from an outdated cache. */
   listedAtMs = Number.NEGATIVE_INFINITY;
+  /** The resource version of the last complete list. */
+  listedPosition = "";
   /** The last problem; undefined once a watch is accepted again. */
   problem: string | undefined;
   /** Whether the last problem was a missing permission. */

@@ -34,9 +34,14 @@ export class Balancer implements KubeClient {
     this.versions = api.versions;
   }
 
-  /** Stalls or delays the open watches of the matching kinds. */
+  /** Stalls or delays the open watches of the matching kinds. A stalled watch never continues, because it would skip events. */
   stall(plurals: RegExp, lagMs = Number.POSITIVE_INFINITY): void {
-    for (const watch of this.#watches) if (plurals.test(watch.plural)) watch.lagMs = lagMs;
+    for (const watch of this.#watches)
+      if (plurals.test(watch.plural) && Number.isFinite(watch.lagMs)) watch.lagMs = lagMs;
+  }
+
+  get openWatchCount(): number {
+    return this.#watches.size;
   }
 
   async request(request: ApiRequest): Promise<ApiResponse> {
@@ -64,9 +69,12 @@ export class Balancer implements KubeClient {
     const lag = () => this.#clock.sleep(watch.lagMs, request.signal);
     this.counts.watches += 1;
     this.#watches.add(watch);
+    let delivered = Promise.resolve();
     try {
       const deliver = (event: unknown): void => {
-        if (Number.isFinite(watch.lagMs)) void lag().then(() => onEvent(event));
+        // As on a real connection, no event overtakes another.
+        if (Number.isFinite(watch.lagMs))
+          delivered = Promise.all([delivered, lag()]).then(() => onEvent(event));
       };
       const response = await this.#api.watch(request, deliver, onOpen);
       await lag();

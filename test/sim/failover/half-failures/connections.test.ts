@@ -177,14 +177,14 @@ test("Retry-After: 0 causes no busy loop", async () => {
   assert.equal(restarts.get("throttled"), 1);
 });
 
-test("a reopened watch keeps the connection of its check, and failed checks leave neither a connection nor an outage", async () => {
+test("a spare watch keeps the connection of its check, and failed checks leave neither a connection nor an outage", async () => {
   await using served = new Served();
   await served.start();
   served.intercept = ({ url }, response) => {
     if (url.endsWith("/services?limit=1")) response.writeHead(503).end("{}");
     return url.endsWith("/services?limit=1");
   };
-  await served.advanceUntil("a watch is reopened twice", () => served.count(/nodes.*watch=/) === 3);
+  await served.advanceUntil("a second spare replaces the first", () => served.count(/nodes.*watch=/) === 3);
   const ports = served.requests.filter(({ url }) => url.includes("/nodes")).map(({ port }) => port);
   assert.deepEqual(ports.slice(2), [ports[2], ports[2], ports[4], ports[4]]);
   assert.equal(served.count(/readyz/), 0);
