@@ -148,7 +148,8 @@ export const FAULTS: Readonly<Record<FaultKind, (stage: Stage) => unknown>> = {
   },
 };
 
-function restore({ cluster, workload }: Stage): Promise<void> {
+function restore({ cluster, workload, fault }: Stage): Promise<void> {
+  fault.restoresEtcd();
   workload.giveUpNewServices();
   return cluster.controlPlane.restore();
 }

@@ -1,6 +1,7 @@
 /** The services of every plan, and the changes that the workload makes to them. */
 
 export const NAMESPACE = "shop";
+export const LEADER_LEASE = "causeway-sequencer";
 export const POD_PORTS = [8080, 8081] as const;
 
 export const PATHS = {

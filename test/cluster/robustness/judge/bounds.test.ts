@@ -5,12 +5,13 @@ import { findListStorm, findUnrest, fullLists } from "./bounds.ts";
 
 function request(verb: string, uri: string, atSeconds: number, code = 200): AuditEvent {
   const time = new Date(atSeconds * 1_000).toISOString();
+  const [resource = "", name = ""] = uri.split("/");
   return {
     verb,
     requestURI: `/${uri}`,
     requestReceivedTimestamp: time,
     stageTimestamp: time,
-    objectRef: { resource: uri },
+    objectRef: { resource, name },
     responseStatus: { code },
   };
 }
@@ -41,12 +42,20 @@ test("findListStorm reports frequent lists that no fault explains", () => {
   assert.equal(findListStorm(eightRequests("list", "services", 20), []), undefined);
 });
 
-test("findUnrest reports recent writes, except those of the Lease", () => {
+test("findUnrest reports recent writes, except those of the leader's Lease", () => {
   const writes = eightRequests("update", "services", 5);
   assert.equal(findUnrest(writes, 36_000), "4 writes in 20 s, expected at most 2: update /services");
   assert.equal(findUnrest(writes, 60_000), undefined);
   assert.equal(
-    findUnrest([...eightRequests("update", "leases", 1), ...eightRequests("get", "services", 1)], 8_000),
+    findUnrest(
+      [...eightRequests("update", "leases/causeway-sequencer", 1), ...eightRequests("get", "services", 1)],
+      8_000,
+    ),
     undefined,
   );
+});
+
+test("findUnrest reports a history that is written at rest", () => {
+  const writes = eightRequests("update", "leases/causeway-history", 5);
+  assert.match(findUnrest(writes, 36_000) ?? "", /^4 writes .* update \/leases\/causeway-history$/);
 });

@@ -1,12 +1,13 @@
 /** The limits of what the daemons of one cluster may cost. Requests come from the API servers' audit logs. */
 import { type AuditEvent, READS } from "../../support/audit.ts";
+import { LEADER_LEASE } from "../services.ts";
 
 /**
  * Of one daemon. While pods are unreachable, the health check keeps up to 400 more sockets open: it makes 200 attempts a second, and
  * each waits for up to 2 s.
  */
 export const MAX_OPEN_FILES = { "at rest": 120, "at any time": 520 } as const;
-/** A cluster is at rest if it has at most `maxWrites` in this time, apart from those of the Lease. */
+/** A cluster is at rest if it has at most `maxWrites` in this time, apart from those of the leader's Lease. */
 export const REST = { ms: 20_000, maxWrites: 2 } as const;
 
 const LIST_WINDOW_MS = 120_000;
@@ -50,7 +51,7 @@ export function findListStorm(lists: readonly AuditEvent[], faults: readonly Per
 export function findUnrest(requests: readonly AuditEvent[], nowMs: number): string | undefined {
   const writes = requests
     .filter((request) => timeOf(request) > nowMs - REST.ms)
-    .filter(({ verb, objectRef }) => !READS.has(verb) && objectRef?.resource !== "leases")
+    .filter(({ verb, objectRef }) => !READS.has(verb) && objectRef?.name !== LEADER_LEASE)
     .map(({ verb, requestURI }) => `${verb} ${requestURI}`);
   if (writes.length <= REST.maxWrites) return undefined;
   return `${writes.length} writes in ${REST.ms / 1_000} s, expected at most ${REST.maxWrites}: ${[...new Set(writes)].join(", ")}`;

@@ -10,6 +10,7 @@ const REPLICA = { cluster: "east", replica: "east-2" };
 /** A judge that has seen one service with the right value. */
 class Scene {
   exported: readonly string[] = PODS;
+  tier = "east";
   readonly rules: Rule[] = [];
   readonly judge: Judge = new Judge(
     () => this.#nowMs,
@@ -23,7 +24,7 @@ class Scene {
       this.judge.observe(
         source,
         { name: "cart", keeps },
-        { what: "answer", isEndpoints, found, expected: this.exported },
+        { what: "answer", isEndpoints, found, expected: this.exported, tier: this.tier },
       );
     this.judge.start();
     this.#observe(PODS);
@@ -113,6 +114,77 @@ test("Judge lets a rolling service lose all endpoints once and briefly, if its e
   const refilled = emptied();
   refilled.show(PODS);
   assert.deepEqual(refilled.show([]), ["lost"]);
+});
+
+test("Judge excuses no loss by an empty exporter once the importer has been right again", () => {
+  const scene = new Scene("some endpoints");
+  scene.judge.beginFault();
+  scene.exported = [];
+  scene.show(PODS);
+  scene.exported = ["c"];
+  assert.deepEqual(scene.show(["c"]), []);
+  assert.deepEqual(scene.show([]), ["lost"]);
+});
+
+test("Judge gives an emptied service 40 s to get its new endpoints if there is no fault", () => {
+  const scene = new Scene("some endpoints");
+  scene.exported = [];
+  scene.show(PODS);
+  scene.exported = ["c"];
+  assert.deepEqual(scene.show([], 40), []);
+  assert.deepEqual(scene.show([]), ["lost"]);
+});
+
+/** The view has followed the replacement of pod `a` by pod `c`. */
+function afterReplacement(source?: Source): Scene {
+  const scene = new Scene("some endpoints", source);
+  scene.exported = ["b", "c"];
+  assert.deepEqual(scene.show(PODS, 5), []);
+  scene.show(["b", "c"]);
+  return scene;
+}
+
+test("Judge reports a replaced pod that returns, even for a moment and during a fault", () => {
+  for (const source of [{ cluster: "east" }, REPLICA]) {
+    const scene = afterReplacement(source);
+    scene.judge.beginFault(["east"]);
+    assert.deepEqual(scene.show(["a", "b", "c"]), ["returned"]);
+  }
+});
+
+test("Judge lets a pod return that its exporter has again", () => {
+  const scene = afterReplacement();
+  scene.exported = PODS;
+  assert.deepEqual(scene.show(PODS), []);
+});
+
+test("Judge lets a deleted pod return with a tier whose changes the view has never shown", () => {
+  const scene = new Scene("some endpoints");
+  scene.exported = ["b", "c"];
+  scene.show(PODS);
+  [scene.tier, scene.exported] = ["west", ["w"]];
+  scene.show(["w"]);
+  [scene.tier, scene.exported] = ["east", ["b", "c"]];
+  assert.deepEqual(scene.show(PODS), []);
+});
+
+test("Judge lets a deleted pod return after a restart of the replica", () => {
+  const scene = afterReplacement(REPLICA);
+  scene.show("no response");
+  assert.deepEqual(scene.show(PODS), []);
+});
+
+test("Judge lets deleted pods return until two minutes after a restore of etcd", () => {
+  const scene = afterReplacement();
+  {
+    using fault = scene.judge.beginFault();
+    fault.restoresEtcd();
+  }
+  assert.deepEqual(scene.show(PODS, 100), []);
+  scene.show(["b", "c"], 21);
+  scene.exported = ["c", "d"];
+  scene.show(["c", "d"]);
+  assert.deepEqual(scene.show(["b", "c"]), ["returned"]);
 });
 
 test("Judge reports what is still wrong two minutes after the healing", () => {

@@ -1,4 +1,5 @@
 import type { ServicePlan } from "../services.ts";
+import { ReplacedEndpoints } from "./replaced-endpoints.ts";
 import type { Answer, View } from "./views.ts";
 
 /** Time within which a wrong result must be corrected after the healing, or reported during a fault. */
@@ -6,7 +7,15 @@ export const DEADLINE_MS = 120_000;
 /** A warning ends with its cause. The correction can take this much longer, because of a hold of up to 30 s. */
 const CATCH_UP_MS = 40_000;
 
-export type Rule = "lost" | "stale" | "unreported" | "exit" | "full lists" | "open files" | "writes at rest";
+export type Rule =
+  | "lost"
+  | "returned"
+  | "stale"
+  | "unreported"
+  | "exit"
+  | "full lists"
+  | "open files"
+  | "writes at rest";
 
 export interface Violation {
   readonly rule: Rule;
@@ -26,10 +35,13 @@ export interface ActiveFault extends Disposable {
    * @param replica the replica that the fault keeps from being right
    */
   mustBeSurvived(replica?: string): void;
+  /** Declares that etcd is restored, which brings deleted pods back. */
+  restoresEtcd(): void;
 }
 
 interface FaultState {
   isSurvivable: boolean;
+  isRestore?: boolean;
   excusedReplica?: string | undefined;
   /** The clusters in which a replica cannot reach the pods of another cluster. */
   readonly cutClusters: readonly string[];
@@ -57,8 +69,9 @@ export class Judge {
   readonly #established = new Map<string, readonly string[]>();
   /** The last value of each view. */
   readonly #lastFound = new Map<string, Answer>();
-  /** When the exporters' own slices last had no endpoint for a view. It excuses only one loss. */
+  /** When the exporters' own slices last had no endpoint for a view. It excuses one loss, unless the view is right first. */
   readonly #emptyMs = new Map<string, number>();
+  readonly #replaced = new Map<string, ReplacedEndpoints>();
   /** When a warning last explained why a source is wrong about a service. */
   readonly #warnedMs = new Map<string, number>();
   /** When a fault last ended or became survivable. Undefined until {@link start}. */
@@ -88,6 +101,9 @@ export class Judge {
         fault.excusedReplica = replica;
         this.#calmSinceMs = this.#now();
       },
+      restoresEtcd: () => {
+        fault.isRestore = true;
+      },
       [Symbol.dispose]: () => {
         fault.healedMs = this.#now();
         this.#calmSinceMs = this.#now();
@@ -110,6 +126,8 @@ export class Judge {
     if (!isRight && isLate && !this.#isExcused(source)) this.report("stale", nameOf(source), text);
 
     if (service.keeps === "nothing") return;
+    if (view.isEndpoints) this.#judgeReturn(key, source, service.name, view);
+    if (isRight && view.expected.length > 0) this.#emptyMs.delete(key);
     if (this.#established.has(key)) this.#judgeLoss(key, source, service, view);
     else if (isRight && view.expected.length > 0) this.#established.set(key, view.expected);
   }
@@ -154,12 +172,27 @@ export class Judge {
     }
     const isRolling = view.isEndpoints && service.keeps === "some endpoints";
     // After an outage, kube-controller-manager sees the deleted pods before the new ones, and can empty the exporter's slice.
-    const wasEmptied = isRolling && this.#now() - (this.#emptyMs.get(key) ?? -Infinity) <= DEADLINE_MS;
+    const maxEmptyMs = this.#recentFaults().length > 0 ? DEADLINE_MS : CATCH_UP_MS;
+    const wasEmptied = isRolling && this.#now() - (this.#emptyMs.get(key) ?? -Infinity) <= maxEmptyMs;
     if (wasEmptied && view.found !== "an error") return;
     const before = this.#established.get(key)!;
     if (!isLost(before, view.found, isRolling || (view.isEndpoints && this.#wasCut(source.cluster)))) return;
     const message = `${key}: found ${show(view.found)}, had ${show(before)}, expected ${show(view.expected)}`;
     this.report("lost", `${nameOf(source)} ${service.name}`, message);
+  }
+
+  #judgeReturn(key: string, source: Source, service: string, view: View): void {
+    // A replica that does not respond may be restarting. It then begins with its cluster's objects, which are judged separately.
+    if (view.found === "no response" || this.#recentFaults().some(({ isRestore }) => isRestore)) {
+      this.#replaced.delete(key);
+      return;
+    }
+    if (view.found === "an error") return;
+    const replaced = this.#replaced.getOrInsertComputed(key, () => new ReplacedEndpoints());
+    const returned = replaced.observe(view, view.found);
+    if (returned.length === 0) return;
+    const message = `${key}: found ${show(returned)} again, expected ${show(view.expected)}`;
+    this.report("returned", `${nameOf(source)} ${service}`, message);
   }
 
   #isExcused({ replica }: Source): boolean {
@@ -172,10 +205,13 @@ export class Judge {
 
   /** Whether the plan has recently cut paths from this cluster, so that a failover is right. */
   #wasCut(cluster: string): boolean {
+    return this.#recentFaults().some(({ cutClusters }) => cutClusters.includes(cluster));
+  }
+
+  /** The faults that are active, or whose effects may still last. */
+  #recentFaults(): readonly FaultState[] {
     const nowMs = this.#now();
-    return this.#faults.some(
-      ({ cutClusters, healedMs = nowMs }) => cutClusters.includes(cluster) && nowMs - healedMs <= DEADLINE_MS,
-    );
+    return this.#faults.filter(({ healedMs = nowMs }) => nowMs - healedMs <= DEADLINE_MS);
   }
 }
 

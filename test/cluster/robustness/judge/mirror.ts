@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Agent, type Dispatcher, request } from "undici";
 import type { ApiFacts } from "../../harness/facts.ts";
 import type { KubeObject } from "../../support/api-client.ts";
-import { PATHS } from "../services.ts";
+import { LEADER_LEASE, PATHS } from "../services.ts";
 import { noObjects, type Objects } from "./views.ts";
 
 const RETRY_MS = 1_000;
@@ -47,7 +47,7 @@ export class Mirror {
   }
 
   #readLease(): void {
-    const { holderIdentity, renewTime } = this.#leases.get("causeway-sequencer")?.spec ?? {};
+    const { holderIdentity, renewTime } = this.#leases.get(LEADER_LEASE)?.spec ?? {};
     if (!holderIdentity || !renewTime) return;
     const renewedMs = Date.parse(renewTime);
     this.leaseHolder = holderIdentity;

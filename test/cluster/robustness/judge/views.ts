@@ -38,6 +38,8 @@ export interface View {
   readonly isEndpoints: boolean;
   readonly found: Answer;
   readonly expected: readonly string[];
+  /** The clusters that the expected endpoints come from. */
+  readonly tier?: string;
 }
 
 interface Export {
@@ -68,7 +70,8 @@ export function viewObjects(clusterset: Clusterset, cluster: string, name: strin
   const derived = objects.services.get(derivedName(objects, name) ?? "");
   const hasIp = exports.length > 0 && !isHeadless(exports);
   const ports = portsOf(exports.flatMap(({ service }) => service.spec.ports ?? []));
-  const backends = selectBackends(exports, objects.policies.get(name), cluster);
+  const tier = selectTier(exports, objects.policies.get(name), cluster);
+  const backends = backendsOf(tier.flatMap((each) => each.slices));
   const slices = hasIp
     ? slicesOf(objects, SERVICE_LABEL, derived?.metadata.name ?? "")
     : slicesOf(objects, IMPORT_LABEL, name);
@@ -82,11 +85,12 @@ export function viewObjects(clusterset: Clusterset, cluster: string, name: strin
     property("ports", portsOf(imported?.spec.ports), ports),
     property("ClusterSet IP", imported?.spec.ips ?? [], hasIp ? expectedIp(objects, name) : []),
     property("derived Service", portsOf(derived?.spec.ports), hasIp ? ports : []),
-    endpoints("endpoints", backendsOf(slices), backends),
+    endpoints("endpoints", backendsOf(slices), backends, tier),
     endpoints(
       "attached endpoints",
       backendsOf(slicesOf(objects, SERVICE_LABEL, attached)),
       objects.services.has(attached) ? backends : [],
+      tier,
     ),
   ];
 }
@@ -99,6 +103,7 @@ export function viewAnswer(clusterset: Clusterset, cluster: string, name: string
       "answer",
       answer,
       sorted(exports.flatMap(({ slices }) => slices.flatMap(readyAddresses))),
+      exports,
     );
   return property("answer", answer, exports.length > 0 ? expectedIp(clusterset.get(cluster)!, name) : []);
 }
@@ -107,8 +112,8 @@ function property(what: string, found: Answer, expected: readonly string[]): Vie
   return { what, isEndpoints: false, found, expected };
 }
 
-function endpoints(what: string, found: Answer, expected: readonly string[]): View {
-  return { what, isEndpoints: true, found, expected };
+function endpoints(what: string, found: Answer, expected: readonly string[], tier: readonly Export[]): View {
+  return { what, isEndpoints: true, found, expected, tier: tier.map(({ cluster }) => cluster).join() };
 }
 
 function expectedIp(objects: Objects, name: string): readonly string[] {
@@ -131,18 +136,11 @@ function isHeadless(exports: readonly Export[]): boolean {
 }
 
 /** With a policy, which is always `ActivePassive`, the first tier that has a ready pod gets all traffic. */
-function selectBackends(
-  exports: readonly Export[],
-  policy: Policy | undefined,
-  own: string,
-): readonly string[] {
+function selectTier(exports: readonly Export[], policy: Policy | undefined, own: string): readonly Export[] {
   const tiers = policy?.spec.tiers.map(({ clusters = [own] }) =>
     exports.filter(({ cluster }) => clusters.includes(cluster)),
   ) ?? [exports];
-  return (
-    tiers.map((tier) => backendsOf(tier.flatMap(({ slices }) => slices))).find(({ length }) => length > 0) ??
-    []
-  );
+  return tiers.find((tier) => backendsOf(tier.flatMap(({ slices }) => slices)).length > 0) ?? [];
 }
 
 function slicesOf({ slices }: Objects, label: string, value: string): readonly EndpointSlice[] {
