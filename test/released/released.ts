@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import type { KubeObject } from "../../src/embedded-kubernetes/api/objects.ts";
 import type { StoredState } from "../../src/embedded-kubernetes/api/stored-state.ts";
+import type { Entry, History } from "../../src/history/entry.ts";
 
 /** The released commits, oldest first. Each has a folder here with its public interface and stored data: see `test/README.md`. */
 export const RELEASES = [
@@ -15,6 +16,7 @@ export const RELEASES = [
   "76f3d8ab",
   "0fbacace",
   "ae2a2ca2",
+  "1130928e",
 ] as const;
 export type Release = (typeof RELEASES)[number];
 
@@ -46,6 +48,9 @@ export const RELEASES_WITH_ISOLATIONS: readonly Release[] = RELEASES.slice(7);
 
 /** In the stored state of these releases, north attaches db to a headless Service in each mode. */
 export const RELEASES_WITH_NAMES: readonly Release[] = RELEASES.slice(9);
+
+/** These releases have stored the history of all that `record-state.sh` has done. */
+export const RELEASES_WITH_HISTORY: readonly Release[] = RELEASES.slice(10);
 
 /** The settings `outside` with which {@link RELEASES_WITH_ZONES} were recorded. */
 export const RECORDED_OUTSIDE = {
@@ -94,10 +99,27 @@ export function releasedState(release: Release, cluster: string): string {
 
 const START_TIME = /("(?:at|smallerSince|emptySince)": ?")(\d{4}-[^"]+Z)"/g;
 
-/** The recorded state, with its holds, returns and empty zones begun `agoMs` ago. Their recorded times would make a test depend on the date. */
+/** A time in the JSON text of a history, which is itself a JSON string. */
+const HISTORY_TIME = /(?<=\\"(?:at|began|end|until)Ms\\":)\d+/g;
+
+/**
+ * The recorded state, with its holds, returns and empty zones begun `agoMs` ago, and with a history that ends at that time. The
+ * recorded times would make a test depend on the date.
+ */
 export function releasedStateAfter(release: Release, cluster: string, agoMs: number): string {
-  const begun = new Date(Date.now() - agoMs).toISOString();
-  return releasedState(release, cluster).replace(START_TIME, `$1${begun}"`);
+  const thenMs = Date.now() - agoMs;
+  const state = releasedState(release, cluster);
+  const lastMs = Math.max(...(state.match(HISTORY_TIME) ?? []).map(Number));
+  return state
+    .replace(START_TIME, `$1${new Date(thenMs).toISOString()}"`)
+    .replace(HISTORY_TIME, (ms) => String(Number(ms) - lastMs + thenMs));
+}
+
+/** The entries of the history that a release of {@link RELEASES_WITH_HISTORY} has stored. */
+export function releasedHistory(release: Release, cluster: string): readonly Entry[] {
+  const leases = releasedObjects(release, cluster, "leases.coordination.k8s.io");
+  const { metadata } = leases.find((lease) => lease.metadata.name === "causeway-history")!;
+  return (JSON.parse(metadata.annotations!["causeway.dev/history"]!) as History).entries;
 }
 
 /** @param resource such as `services`, `serviceimports.multicluster.x-k8s.io` */

@@ -12,11 +12,13 @@ import {
   EARLY_RELEASES,
   RECORDED_OUTSIDE,
   RELEASES,
+  RELEASES_WITH_HISTORY,
   RELEASES_WITH_NAMES,
   RELEASES_WITH_RETURNS,
   RELEASES_WITH_TRANSLATIONS,
   RELEASES_WITH_ZONES,
   RELEASES_WITHOUT_TERMS,
+  releasedHistory,
   releasedInterface,
   releasedObjects,
   releasedState,
@@ -135,6 +137,22 @@ for (const release of RELEASES)
           assert.deepEqual(specs(today), specs(releasedObjects(release, id, resource)));
         }
     });
+
+    if (RELEASES_WITH_HISTORY.includes(release))
+      test("keep every entry of the history", async () => {
+        for (const id of CLUSTERS) {
+          // A replica that was recording may fill a gap.
+          const entries = releasedHistory(release, id)
+            .filter(({ kind }) => kind !== "gap")
+            .map(({ kind, level, message, services }) => ({ kind, level, message, services }));
+          assert.ok(entries.length > 20);
+          await eventually(`${id} reports ${entries.length} stored entries`, async () => {
+            const response = await fetch(`http://${DEMO_HOST}:${clusters.of(id).ports.http}/history`);
+            assert.partialDeepStrictEqual(await response.json(), { entries });
+            return true;
+          });
+        }
+      });
 
     if (RELEASES_WITH_NAMES.includes(release))
       test("keep the slices and host names of attached headless Services, which follow the pods again", async () => {
