@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Change, DAY_MS, type History } from "../../src/history/entry.ts";
+import { type Change, DAY_MS, type Entry, type History } from "../../src/history/entry.ts";
 import { applyLimits, MAX_BYTES } from "../../src/history/limits.ts";
 import { decodeStored } from "../../src/history/stored.ts";
-import { change, record } from "./builders.ts";
+import { change, EMPTY, record } from "./builders.ts";
 
 const QUIET = [change("shop/cart", 0), change("shop/cart", 10_000, "ok")];
 
@@ -51,4 +51,45 @@ test("decodeStored skips an invalid entry, and reports it as dropped", () => {
   const entries = [null, { ...valid, kind: "new" }, { ...valid, atMs: 1e18 }, valid];
   const stored = decodeStored(JSON.stringify({ beganMs: 0, untilMs: 5, entries }))!;
   assert.deepEqual([stored.entries.length, stored.dropped], [1, [{ scope: "*", untilMs: 5 }]]);
+});
+
+test("the moves of a flapping service do not displace its problems, whether they last or not", () => {
+  const problem = (code: string, atMs: number, level: Change["level"]): Change => ({
+    ...change("shop/cart", atMs, level),
+    kind: "problem",
+    code,
+  });
+  const problems = [
+    problem("SecondPrimary", 0, "critical"),
+    problem("NothingReady", 0, "critical"),
+    problem("NothingReady", 9_000, "ok"),
+  ];
+  const moves = Array.from({ length: 200 }, (_, at) =>
+    change("shop/cart", (at + 1) * 20_000, at % 2 === 0 ? "warning" : "ok"),
+  );
+  const { entries } = record([...problems, ...moves]);
+  assert.deepEqual([entries.slice(0, 3), entries.length], [record(problems).entries, 63]);
+});
+
+test("a failover that lasts survives the flapping of the services that moved with it", () => {
+  const together = (services: readonly string[], atMs: number, level?: Change["level"]): readonly Change[] =>
+    services.map((service) => change(service, atMs, level));
+  const flaps = Array.from({ length: 100 }, (_, at) =>
+    together(["shop/a", "shop/b"], (at + 1) * 20_000, at % 2 === 0 ? "ok" : "warning"),
+  );
+  const { entries } = record([...together(["shop/a", "shop/db"], 0), ...flaps.flat()]);
+  assert.deepEqual(entries[0]!.services, ["shop/a", "shop/db"]);
+});
+
+test("the work of applyLimits grows only in proportion to the number of lost peers", (t) => {
+  const groupBy = t.mock.method(Map, "groupBy");
+  const entries = Array.from({ length: 2_000 }, (_, atMs): Entry => {
+    const object = `site-${atMs}`;
+    const message = `${object} is unreachable`;
+    return { kind: "peer", object, level: "warning", message, atMs, count: 0, services: [] };
+  });
+  const history = applyLimits({ ...EMPTY, entries }, 2_000);
+  assert.deepEqual([history.entries.at(-1), history.dropped.length], [entries.at(-1), 1]);
+  const visits = groupBy.mock.calls.reduce((sum, call) => sum + [...call.arguments[0]!].length, 0);
+  assert.ok(visits <= 5 * entries.length, `${visits} entries were grouped`);
 });
