@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import type { Change } from "../../../src/history/entry.ts";
 import type { HistoryDocument } from "../../../src/history/report.ts";
 import { change, documentOf, MARKUP } from "../../history/builders.ts";
 import { facts, imported } from "../../http/facts.ts";
@@ -37,7 +38,7 @@ test("history, explain and a healthy status show last night's failover as text, 
   for (const pattern of [/Last changes.* history shop\/cart/, moves]) assert.match(explained, pattern);
   assert.match(
     await wholeOutput("status"),
-    /^Failures in the last day \(shop\/cart\), the latest at .*causeway history/m,
+    /^Failures in the last day \(service shop\/cart\), the latest at .*causeway history/m,
   );
   await expectCommand("history -n other", 0, /^No entries/);
 });
@@ -50,11 +51,64 @@ test("an older failure appears only with --since, as a duration or a time", asyn
     await expectCommand(`history shop/cart --since ${since}`, 0, /Traffic moved/);
 });
 
-test("history refuses a time without a zone, and a misspelt service", async () => {
+test("--since TIME is exact in each usual notation, although the daemon's clock differs from the command's", async () => {
+  const atMs = Date.parse("2100-01-02T21:53:30Z");
+  const changes = [
+    change("shop/old", atMs - 9_000, "info"),
+    change("shop/late", atMs - 1, "info"),
+    change("shop/new", atMs, "info"),
+  ];
+  await using _ = await fakeCluster({
+    leader: {
+      history: async (query) =>
+        documentOf(
+          changes.map((each) => ({ ...each, message: each.service! })),
+          atMs + 5_000,
+          query,
+        ),
+    },
+  });
+  for (const since of [
+    "2100-01-02T21:53:30Z ",
+    "2100-01-02T22:53:30+0100",
+    "2100-01-02 22:53:30 +01:00",
+    "2100-01-02 21:53:30\u00a0UTC",
+  ])
+    assert.deepEqual(
+      (await wholeOutput("history", "--since", since)).match(/shop\/\w+(?=:)/g),
+      ["shop/new"],
+      since,
+    );
+});
+
+test("history accepts an age of over a year, and says why it refuses a time or a service", async () => {
   await using _ = await clusterWith(1);
-  for (const since of ["03:00", "2020-01-01T03:00", "2999-01-01T00:00Z", "yesterday"])
-    await expectCommand(`history --since ${since}`, 3, /--since must be a duration/);
+  for (const since of ["366d", "7200"]) await expectCommand(`history --since ${since}`, 0, /Traffic moved/);
+  for (const since of ["03:00", "yesterday", "0", "20270102", "1798945136", "2020-02-30T03:00:00Z"])
+    await expectCommand(
+      `history --since ${since}`,
+      3,
+      /--since must be a duration .* or a valid date and time/,
+    );
+  await expectCommand("history --since 2020-01-01T03:00", 3, /--since must be a time with its zone/);
+  await expectCommand("history --since 2999-01-01T00:00Z", 3, /in the past: .* the daemon's clock shows/);
   await expectCommand("history shop/carts", 3, /did you mean shop\/cart\?/);
+});
+
+test("a healthy status lists the services, the lost clusters and the other failures of the last day separately", async () => {
+  const atMs = Date.now() - HOUR_MS;
+  const changes: readonly Change[] = [
+    change("shop/cart", atMs),
+    ...["a", "b", "c"].map(
+      (object): Change => ({ kind: "peer", object, atMs, level: "warning", message: "" }),
+    ),
+    { kind: "problem", code: "ApiUnavailable", atMs, level: "critical", message: "" },
+  ];
+  await using _ = await clusterWith(1, documentOf(changes, Date.now()));
+  assert.match(
+    await wholeOutput("status"),
+    /\(service shop\/cart; lost contact with c, b, a; ApiUnavailable\)/,
+  );
 });
 
 test("only history changes its exit status if nothing is stored", async () => {
