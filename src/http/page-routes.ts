@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { StatusFacts } from "../problems/facts.ts";
 import { readDocumentPage } from "../runtime/documents.ts";
+import { escapeStrings } from "../text/safe-text.ts";
 import { sendError } from "./listener.ts";
 import type { RequestQueue } from "./request-queue.ts";
 
@@ -65,7 +66,9 @@ export function addPageData(
           `offset and limit must be integers from 0, and limit at most ${MAX_SERVICES}`,
         );
       const { buildOverview } = await import("./page/overview.ts");
-      return queue.runFor(request, () => buildOverview(sources.status(), { search, offset, limit }));
+      return queue.runFor(request, async () =>
+        escapeStrings(await buildOverview(sources.status(), { search, offset, limit })),
+      );
     },
   );
 }

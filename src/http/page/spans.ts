@@ -1,8 +1,7 @@
-import { beginsState, type Level } from "../../history/entry.ts";
+import { beginsState, type Level, type ReportedEntry, topicKey } from "../../history/entry.ts";
 import { servicesText } from "../../history/history-text.ts";
 import { SAME_CHANGE_MS } from "../../history/merge.ts";
 import type { HistoryDocument } from "../../history/report.ts";
-import type { Row } from "../../history/rows.ts";
 import { kindOf, type ProblemCode } from "../../model/problems.ts";
 import { listText } from "../../text/printable.ts";
 
@@ -11,6 +10,9 @@ const OUTAGES: ReadonlySet<string> = new Set<ProblemCode>([
   "NoReachableEndpoint",
   "AttachedServiceDown",
 ]);
+
+/** An entry about more services gets one bar for all of them. */
+const MAX_SINGLE_SERVICES = 3;
 
 export interface Period {
   readonly fromMs: number;
@@ -23,22 +25,18 @@ export interface Span extends Period {
   readonly isCluster: boolean;
   readonly level: Level;
   /** For example `unreachable`. */
-  readonly label: string;
+  readonly state: string;
   readonly isLasting: boolean;
   /** The clusters that recorded it. */
   readonly seenIn: readonly string[];
 }
 
 /** @returns the oldest first. Equal spans that overlap are joined, because each cluster records its own. */
-export function findSpans(
-  rows: readonly Row[],
-  histories: readonly HistoryDocument[],
-  nowMs: number,
-): readonly Span[] {
+export function findSpans(histories: readonly HistoryDocument[], nowMs: number): readonly Span[] {
   const clusters = new Set(histories.flatMap(({ cluster, peers }) => [cluster, ...peers]));
   const joined = new Map<string, Span[]>();
-  for (const span of rows.flatMap((row) => spansOf(row, clusters, nowMs))) {
-    const same = joined.getOrInsert(`${span.lane} ${span.label}`, []);
+  for (const span of histories.flatMap((history) => spansOf(history, clusters, nowMs)).sort(byStart)) {
+    const same = joined.getOrInsert(`${span.lane} ${span.state}`, []);
     const last = same.at(-1);
     if (last === undefined || last.toMs < span.fromMs) same.push(span);
     else
@@ -51,21 +49,22 @@ export function findSpans(
   }
   const spans = [...joined.values()].flat();
   const losses = Map.groupBy(
-    spans.filter(({ label }) => label === "unreachable"),
+    spans.filter(({ state }) => state === "unreachable"),
     ({ lane }) => lane,
   );
   return spans
-    .filter((span) => span.label !== "unreachable" || !isSeenOnlyByLost(span, losses))
-    .map(withObservers)
-    .sort((a, b) => a.fromMs - b.fromMs);
+    .filter((span) => span.state !== "unreachable" || !isSeenOnlyByLost(span, losses))
+    .sort(byStart);
 }
 
-function withObservers(span: Span): Span {
-  const observers = listText(span.seenIn);
-  if (span.label === "unreachable") return { ...span, label: `unreachable from ${observers}` };
-  return span.isCluster || span.level === "info"
-    ? span
-    : { ...span, label: `${span.label} (clients in ${observers})` };
+function byStart(a: Period, b: Period): number {
+  return a.fromMs - b.fromMs;
+}
+
+/** The state with the clusters that have observed it, for example `unreachable from north, west`. */
+export function labelOf({ state, seenIn, isCluster, level }: Span): string {
+  if (state === "unreachable") return `unreachable from ${listText(seenIn)}`;
+  return isCluster || level === "info" ? state : `${state} (clients in ${listText(seenIn)})`;
 }
 
 /** A cluster that is cut off records all others as unreachable. The side with more observers decides which bar shows the loss. */
@@ -77,29 +76,54 @@ function isSeenOnlyByLost(span: Span, losses: ReadonlyMap<string, readonly Span[
   return span.seenIn.every((observer) => losses.get(observer)?.some(explains));
 }
 
-function spansOf(row: Row, clusters: ReadonlySet<string>, nowMs: number): readonly Span[] {
-  if (!beginsState(row) && row.kind !== "gap") return [];
-  const { atMs, endMs = atMs, lasting = false, count, seenIn, kind } = row;
-  return lanesOf(row, clusters).map((lane) => ({
-    lane,
-    isCluster: count === 0,
-    // As in the list of clusters, a lost one is red.
-    level: kind === "peer" ? "critical" : row.level,
-    label: labelOf(row),
-    fromMs: atMs,
-    toMs: lasting ? nowMs : endMs,
-    isLasting: lasting,
-    seenIn,
-  }));
+function spansOf(
+  { cluster, entries }: HistoryDocument,
+  clusters: ReadonlySet<string>,
+  nowMs: number,
+): readonly Span[] {
+  /** The time of the next entry about each service. Services that have failed together can recover one by one. */
+  const nextMs = new Map<string, number>();
+  const spans: Span[] = [];
+  for (const entry of entries.toReversed()) {
+    const { atMs, endMs = atMs, lasting = false, count, kind, level } = entry;
+    const keyOf = (service: string | undefined): string => `${topicKey(entry)} ${service}`;
+    for (const { lane, service } of beginsState(entry) || kind === "gap"
+      ? lanesOf(entry, cluster, clusters)
+      : []) {
+      const ownEndMs = nextMs.get(keyOf(service));
+      spans.push({
+        lane,
+        isCluster: count === 0,
+        level,
+        state: stateOf(entry),
+        fromMs: atMs,
+        toMs: ownEndMs ?? (lasting ? nowMs : endMs),
+        isLasting: lasting && ownEndMs === undefined,
+        seenIn: [cluster],
+      });
+    }
+    for (const service of entry.services) nextMs.set(keyOf(service), atMs);
+  }
+  return spans;
 }
 
-function lanesOf(row: Row, clusters: ReadonlySet<string>): readonly string[] {
-  const { count, kind, object, seenIn } = row;
-  if (count > 0) return [servicesText(row, "", 1)];
-  return object !== undefined && (kind !== "problem" || clusters.has(object)) ? [object] : seenIn;
+/** @param recorder the cluster whose history has the entry */
+function lanesOf(
+  entry: ReportedEntry,
+  recorder: string,
+  clusters: ReadonlySet<string>,
+): readonly { readonly lane: string; readonly service?: string }[] {
+  const { count, kind, object, services } = entry;
+  if (count > MAX_SINGLE_SERVICES) return [{ lane: servicesText(entry, "", 1) }];
+  if (count > 0)
+    return services.map((service) => ({
+      lane: servicesText({ ...entry, count: 1, services: [service] }),
+      service,
+    }));
+  return [{ lane: object !== undefined && (kind !== "problem" || clusters.has(object)) ? object : recorder }];
 }
 
-function labelOf({ kind, code = "", level, object, count, unwritten }: Row): string {
+function stateOf({ kind, code = "", level, object, count, unwritten }: ReportedEntry): string {
   if (OUTAGES.has(code) || (kind === "move" && level === "critical")) return "no working endpoint";
   switch (kind) {
     case "gap":

@@ -1,23 +1,29 @@
-import { DAY_MS, isFailure, LEVELS, type Level, MAX_AGE_MS } from "../../history/entry.ts";
+import { DAY_MS, isFailure, type Level, MAX_AGE_MS } from "../../history/entry.ts";
 import { lengthText, listNotes, messageText, servicesText, shownLevel } from "../../history/history-text.ts";
 import { type HistoryDocument, reaches } from "../../history/report.ts";
 import { combineHistories, type Row } from "../../history/rows.ts";
 import { listText } from "../../text/printable.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
-import { findSpans, type Period, type Span } from "./spans.ts";
+import { findSpans, labelOf, type Period, type Span } from "./spans.ts";
+import { type Summary, summarize } from "./summaries.ts";
 
 /** Failures with less time between them are one incident. */
 const CALM_MS = 300_000;
-const MAX = { incidents: 4, headlines: 3, clusterLanes: 12, serviceLanes: 6, rows: 100 } as const;
+const MAX = { incidents: 4, headlines: 4, clusterLanes: 12, serviceLanes: 6, rows: 100 } as const;
 const RANGES_MS: ReadonlyMap<string, number> = new Map([
   ["day", DAY_MS],
   ["month", MAX_AGE_MS],
 ]);
 
+interface Texts {
+  readonly label: string;
+  readonly length: string;
+}
+
 export interface Lane {
   readonly name: string;
   readonly isCluster: boolean;
-  readonly spans: readonly (Span & { readonly length: string })[];
+  readonly spans: readonly (Span & Texts)[];
 }
 
 /** The response of `/page/history`. */
@@ -29,7 +35,7 @@ export interface Timeline extends Period {
   readonly beganMs: number;
   /** The starts of the latest incidents. */
   readonly incidents: readonly number[];
-  readonly headlines: Lane["spans"];
+  readonly headlines: readonly (Summary & Texts)[];
   readonly lanes: readonly Lane[];
   readonly rows: readonly {
     readonly atMs: number;
@@ -48,31 +54,34 @@ export interface Timeline extends Period {
 export function buildTimeline(histories: readonly HistoryDocument[], range: string): Timeline {
   const nowMs = Math.max(...histories.map((each) => each.nowMs));
   const beganMs = Math.min(...histories.map((each) => each.beganMs));
-  const allRows = combineHistories(histories);
-  const allSpans = findSpans(allRows, histories, nowMs);
+  const allSpans = findSpans(histories, nowMs);
   const incidents = findIncidents(allSpans);
   const shown = choosePeriod(range, incidents, beganMs, nowMs);
-  const rows = allRows.filter((row) => row.atMs <= shown.toMs && reaches(row, shown.fromMs));
+  const rows = combineHistories(histories).filter(
+    (row) => row.atMs <= shown.toMs && reaches(row, shown.fromMs),
+  );
   const spans = allSpans
     .filter(({ fromMs, toMs }) => fromMs <= shown.toMs && toMs >= shown.fromMs)
-    .map(withLength);
+    .map((span) => withTexts(span));
+  const summaries = summarize(spans);
   const clusters = toLanes(
     spans,
+    summaries,
     true,
     histories.flatMap(({ cluster, peers }) => [cluster, ...peers]),
   );
-  const services = toLanes(spans, false, []);
+  const services = toLanes(spans, summaries, false, []);
   const lanes = [...clusters.slice(0, MAX.clusterLanes), ...services.slice(0, MAX.serviceLanes)];
   const hiddenCount = clusters.length + services.length - lanes.length;
   // Nothing is known about any lane while no cluster recorded. The lanes of those clusters have their own gaps.
   const recorders = histories.map(({ cluster }) => cluster);
-  const unrecorded = findCommonGaps(spans, recorders).map(withLength);
+  const unrecorded = findCommonGaps(spans, recorders).map((span) => withTexts(span));
   return escapeStrings({
     ...shown,
     nowMs,
     beganMs,
     incidents: incidents.slice(-MAX.incidents).map(({ fromMs }) => fromMs),
-    headlines: lanes.flatMap((lane) => findWorst(lane.spans) ?? []).slice(0, MAX.headlines),
+    headlines: chooseHeadlines(summaries),
     lanes: lanes.map((lane) =>
       recorders.includes(lane.name) ? lane : { ...lane, spans: [...lane.spans, ...unrecorded] },
     ),
@@ -87,8 +96,17 @@ export function buildTimeline(histories: readonly HistoryDocument[], range: stri
   });
 }
 
-function withLength(span: Span): Lane["spans"][number] {
-  return { ...span, length: lengthText(span.toMs - span.fromMs) };
+function withTexts<T extends Span>(span: T, lengthMs: number = span.toMs - span.fromMs): T & Texts {
+  return { ...span, label: labelOf(span), length: lengthText(lengthMs) };
+}
+
+/** Each critical state can be a headline, and otherwise only the worst state of a lane. */
+function chooseHeadlines(summaries: readonly Summary[]): Timeline["headlines"] {
+  const byLane = Map.groupBy(summaries, ({ lane }) => lane);
+  return summaries
+    .filter((each) => each.level === "critical" || each === byLane.get(each.lane)![0])
+    .slice(0, MAX.headlines)
+    .map((each) => withTexts(each, each.totalMs));
 }
 
 /** @param clusters at least one */
@@ -134,31 +152,23 @@ function choosePeriod(
   return { range: String(fromMs), fromMs: fromMs - marginMs, toMs: Math.min(toMs + marginMs, nowMs) };
 }
 
-/** The lanes with the worst spans come first. */
-function toLanes(spans: Lane["spans"], isCluster: boolean, names: readonly string[]): readonly Lane[] {
+/** The lanes are in the order of their worst summaries. */
+function toLanes(
+  spans: Lane["spans"],
+  summaries: readonly Summary[],
+  isCluster: boolean,
+  names: readonly string[],
+): readonly Lane[] {
   const byName = Map.groupBy(
     spans.filter((span) => span.isCluster === isCluster),
     ({ lane }) => lane,
   );
-  return [...new Set([...byName.keys(), ...names])]
-    .sort()
-    .map((name) => ({ name, isCluster, spans: byName.get(name) ?? [] }))
-    .sort((a, b) => byGravity(findWorst(a.spans), findWorst(b.spans)));
-}
-
-/** Gaps do not count. */
-function findWorst(spans: Lane["spans"]): Lane["spans"][number] | undefined {
-  return spans.filter(({ level }) => level !== "unknown").sort(byGravity)[0];
-}
-
-/** The worst level first, then a span that has not ended, and then the longest. */
-function byGravity(a: Span | undefined, b: Span | undefined): number {
-  if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined);
-  return (
-    LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) ||
-    Number(b.isLasting) - Number(a.isLasting) ||
-    b.toMs - b.fromMs - (a.toMs - a.fromMs)
-  );
+  const affected = summaries.flatMap((each) => (each.isCluster === isCluster ? each.lane : []));
+  return Array.from(new Set([...affected, ...[...byName.keys(), ...names].sort()]), (name) => ({
+    name,
+    isCluster,
+    spans: byName.get(name) ?? [],
+  }));
 }
 
 function showRow(row: Row): Timeline["rows"][number] {

@@ -57,8 +57,8 @@ test("the page lists 50 clusters and 10,000 services in parts, the worst first",
   await untilText(page, "#clusters tbody tr:nth-child(2)", /site-07.*unreachable/);
   assert.equal(await page.locator("#services tbody tr", { hasText: "Last resort" }).count(), 50);
   await untilText(page, "#connections tbody tr:nth-child(50)", "site-49");
-  await untilText(page, 'nav .critical[data-note="no answer"]', "site-07");
-  await untilText(page, 'nav [data-note="clients affected"]:not(.critical)', "east");
+  await untilText(page, 'nav .warning[data-note="no answer"]', "site-07");
+  await untilText(page, 'nav [data-note="clients affected"]:not(.warning)', "east");
   const bar = await page.evaluate(
     'getComputedStyle(document.querySelector("#services .part")).backgroundImage',
   );

@@ -2,6 +2,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildOverview, type OverviewQuery } from "../../../src/http/page/overview.ts";
 import type { StatusFacts } from "../../../src/problems/facts.ts";
+import {
+  EAST,
+  makeEndpoint,
+  makeFacts,
+  makeState,
+  resolve,
+  silentFor,
+  WEST,
+  wishes,
+} from "../../resolve/builders.ts";
 import { exporter, facts, imported, member, NOW_MS } from "../facts.ts";
 import { largeClusterset } from "./large-clusterset.ts";
 
@@ -110,4 +120,16 @@ test("buildOverview begins with a lost cluster, also if no client is affected", 
     sentences: ["Every service that east imports still has ready endpoints."],
   });
   assert.deepEqual(services[0]?.exporters, [{ cluster: "west", readyPods: 1 }]);
+});
+
+test("buildOverview shows a failover as a warning, and a drain as a planned change, as the history does", async () => {
+  const states = [EAST, WEST].map((cluster, at) => makeState(cluster, {}, [makeEndpoint(`10.${at}.0.1`)]));
+  const rowWith = async (west: ReturnType<typeof makeFacts>): Promise<string> => {
+    const cart = resolve(states, { facts: [west], failover: wishes({ rules: {} }) });
+    const { level, state } = (await overviewOf({ imports: [{ imported: cart }] })).services[0]!;
+    return `${level}: ${state}`;
+  };
+  assert.equal(await rowWith(silentFor(WEST, 10_000)), "warning: Fewer clusters");
+  const restriction = { kind: "draining", by: "itself", reason: "" } as const;
+  assert.equal(await rowWith(makeFacts(WEST, { restriction })), "info: Moved by a drain");
 });

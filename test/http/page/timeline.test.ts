@@ -59,10 +59,37 @@ test("buildTimeline shows no cluster as normal while no daemon recorded", () => 
   ]);
 });
 
-test("buildTimeline prefers an ongoing loss to a longer one that has ended", () => {
+test("a headline counts the losses of a cluster, adds up their times, and shows that the last is ongoing", () => {
   const againMs = HOUR_MS + 120_000;
   const history = documentOf([...lossOf("west"), lossOf("west", againMs)[0]!], againMs + 10_000);
   assert.partialDeepStrictEqual(buildTimeline([history], "").headlines, [
-    { fromMs: againMs, isLasting: true },
+    { fromMs: HOUR_MS, count: 2, length: "1 min 10 s", isLasting: true },
   ]);
+});
+
+test("the headlines begin with the services whose clients failed, the longest first, each with its own end", () => {
+  const outage = (service: string, fromSeconds: number, toSeconds: number): readonly Change[] => [
+    change(service, HOUR_MS + fromSeconds * 1_000, "critical"),
+    change(service, HOUR_MS + toSeconds * 1_000, "ok"),
+  ];
+  const changes: readonly Change[] = [
+    { kind: "pause", object: "east", atMs: HOUR_MS, level: "info", message: "paused" },
+    ...lossOf("west"),
+    ...outage("shop/cart", 0, 10),
+    ...outage("shop/orders", 0, 25),
+    ...outage("shop/cart", 100, 138),
+  ];
+  const { headlines } = buildTimeline([documentOf(changes, 2 * HOUR_MS)], "");
+  assert.deepEqual(
+    headlines.slice(0, 3).map(({ lane, count, length }) => `${lane}: ${count}, ${length}`),
+    ["shop/cart: 2, 48 s", "shop/orders: 1, 25 s", "west: 1, 1 min"],
+  );
+});
+
+test("a lost cluster has the same level in its headline, its bar and its entry", () => {
+  const { headlines, lanes, rows } = buildTimeline([documentOf(lossOf("west"), 2 * HOUR_MS)], "");
+  assert.deepEqual(
+    [headlines[0]!.level, lanes[0]!.spans[0]!.level, rows[0]!.level],
+    ["warning", "warning", "warning"],
+  );
 });

@@ -6,9 +6,12 @@
 import { h } from "preact";
 import { badge, byLevel, Card, durationText, icon, note, numberText, tableHead } from "./elements.js";
 
-/** @type {Record<PeerState, Level>} */
+/**
+ * A lost cluster is a warning, as its problem and its entry in the history are. Only the effect on clients is critical.
+ * @type {Record<PeerState, Level>}
+ */
 const LEVELS = {
-  unreachable: "critical",
+  unreachable: "warning",
   suspect: "warning",
   relayed: "info",
   restarting: "info",
@@ -98,7 +101,7 @@ function clusterRow(member, nowMs) {
 function connection({ verdict, since, rttMs, lagSeconds }, nowMs) {
   const details = [
     since !== undefined && `for ${durationText(nowMs - Date.parse(since))}`,
-    verdict === "connected" && rttText(rttMs),
+    verdict === "connected" && rttMs !== undefined && `round trip ${rttText(rttMs)}`,
     lagSeconds >= 1 && `${durationText(lagSeconds * 1_000)} behind`,
   ];
   return [badge(LEVELS[verdict], verdict), note(details.filter(Boolean).join(" · "))];
@@ -139,7 +142,7 @@ export function Connections({ views }) {
     { class: "legend" },
     badge("ok", "connected"),
     badge("info", "relayed"),
-    badge("critical", "unreachable"),
+    badge(LEVELS.unreachable, "unreachable"),
   );
   return h(
     Card,

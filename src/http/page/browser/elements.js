@@ -4,15 +4,15 @@ import { h } from "preact";
 import { useState } from "preact/hooks";
 
 /**
- * Each level has its own shape, so that colour is never the only sign.
+ * Each level has its own shape, so that colour is never the only sign. The commands print the same marks.
  * @type {Record<Level, string>}
  */
 const SHAPES = {
   critical: "M5.5 5.5l5 5m0-5l-5 5",
   warning: "M8 4.3v4.2m0 3v.1",
-  info: "M4.5 8h7m-3-3l3 3-3 3",
+  info: "M5 8h6",
   ok: "M4.8 8.3l2.2 2.2 4.2-4.7",
-  unknown: "M5 8h6",
+  unknown: "M6 6.2a2 2 0 1 1 2.9 1.8c-.6.3-.9.6-.9 1.2m0 2.5v.1",
 };
 const COPIED_MS = 1_500;
 

@@ -85,17 +85,23 @@ function rangeButtons({ incidents, range: shown }, choose) {
 }
 
 /**
- * @param {Lane["spans"][number]} span
+ * @param {Timeline["headlines"][number]} summary
  * @param {number} nowMs
  */
-function headline(span, nowMs) {
-  const state = span.isLasting ? "ongoing" : `ended ${durationText(nowMs - span.toMs)} ago`;
+function headline(summary, nowMs) {
+  const { lane: name, isCluster, level, label, length, count, toMs, isLasting } = summary;
+  const state = isLasting ? "ongoing" : `ended ${durationText(nowMs - toMs)} ago`;
   return h(
     "li",
-    { class: span.level },
-    h("p", null, h("strong", null, span.isCluster ? `Cluster ${span.lane}` : span.lane), `: ${span.label}`),
-    h("p", { class: "length" }, `for ${span.length}`),
-    note(`${periodText(span)} · ${state}`),
+    { class: level },
+    h("p", null, h("strong", null, isCluster ? `Cluster ${name}` : name), `: ${label}`),
+    h(
+      "p",
+      { class: "length" },
+      icon(level),
+      count > 1 ? `${count} times, ${length} in all` : `for ${length}`,
+    ),
+    note(`${periodText(summary)} · ${state}`),
   );
 }
 
@@ -132,7 +138,7 @@ function bar(span, above, timeline) {
   const width = percentOf(span.toMs, timeline) - left;
   const covers = above.filter(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs);
   const visibleWidth = Math.min(width, ...covers.map(({ fromMs }) => percentOf(fromMs, timeline) - left));
-  const text = span.level === "unknown" ? span.label : `${span.label} · ${span.length}`;
+  const text = span.level === "unknown" ? span.label : `${span.label} for ${span.length}`;
   const title = `${text}, ${periodText(span)}`;
   // The minimum width of a short span must not push it over the end of the bar.
   const style = { left: `min(${left}%, 100% - 4px)`, width: `${width}%` };
@@ -169,8 +175,8 @@ function axis(timeline) {
 function legend() {
   const items = {
     ok: "normal",
-    critical: "failed",
-    warning: "failed over or impaired",
+    critical: "clients affected",
+    warning: "lost, failed over or impaired",
     info: "drained or paused",
     unknown: "not recorded",
   };
@@ -223,7 +229,10 @@ function percentOf(atMs, { fromMs, toMs }) {
 
 /** @param {Lane["spans"][number]} span */
 function periodText({ fromMs, toMs, isLasting }) {
-  return isLasting ? `since ${clockText(fromMs)} UTC` : `${clockText(fromMs)} to ${clockText(toMs)} UTC`;
+  if (isLasting) return `since ${clockText(fromMs)} UTC`;
+  const [from, to] = [clockText(fromMs), clockText(toMs)];
+  const isSameDay = Math.floor(fromMs / 1_000 / DAY_SECONDS) === Math.floor(toMs / 1_000 / DAY_SECONDS);
+  return `${from} to ${isSameDay ? to.slice(-"00:00:00".length) : to} UTC`;
 }
 
 /**

@@ -71,11 +71,11 @@ function viewButton(view, views, isChosen, choose) {
     {
       title: `${title} (context ${context})`,
       "aria-pressed": isChosen,
-      class: isLost ? "critical" : undefined,
+      class: isLost ? "warning" : undefined,
       "data-note": isLost ? "no answer" : effect,
       onClick,
     },
-    icon(isLost ? "critical" : level),
+    icon(isLost ? "warning" : level),
     nameOf(view),
   );
 }

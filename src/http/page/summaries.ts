@@ -1,0 +1,39 @@
+import { LEVELS } from "../../history/entry.ts";
+import type { Span } from "./spans.ts";
+
+/** All spans of one state in one lane. The period reaches from the start of the first to the end of the last. */
+export interface Summary extends Span {
+  readonly count: number;
+  readonly totalMs: number;
+}
+
+/**
+ * Gaps do not count.
+ * @param spans the oldest first
+ * @returns the worst level first. Within a level, see {@link rankOf}, and then the longest comes first
+ */
+export function summarize(spans: readonly Span[]): readonly Summary[] {
+  const byState = Map.groupBy(
+    spans.filter(({ level }) => level !== "unknown"),
+    ({ lane, state }) => `${lane} ${state}`,
+  );
+  return Array.from(byState.values(), toSummary).sort(
+    (a, b) =>
+      LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) || rankOf(a) - rankOf(b) || b.totalMs - a.totalMs,
+  );
+}
+
+/** Services whose clients have failed come first. A lost cluster comes before the failovers that it causes. */
+function rankOf({ level, isCluster }: Span): number {
+  return level === "critical" ? Number(isCluster) : Number(!isCluster);
+}
+
+function toSummary(spans: readonly Span[]): Summary {
+  return {
+    ...spans.at(-1)!,
+    fromMs: spans[0]!.fromMs,
+    seenIn: [...new Set(spans.flatMap(({ seenIn }) => seenIn))].sort(),
+    count: spans.length,
+    totalMs: spans.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0),
+  };
+}
