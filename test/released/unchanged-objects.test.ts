@@ -1,38 +1,66 @@
-/** Today's daemon takes over from one of 0.9.0, with the objects that it writes differently for ambient mode and for Calico. */
+/** Today's daemon takes over from a released one, with the objects that differ between data planes. */
 import assert from "node:assert/strict";
-import { mkdtempDisposableSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, type TestContext, test } from "node:test";
-import type { MemoryApi } from "../kubernetes/memory-api.ts";
-import { AMBIENT_NAMESPACE, CRDS } from "../kubernetes/world.ts";
-import { makeEndpoint, makeState, WEST } from "../resolve/builders.ts";
+import { DATA_PLANES } from "../../src/model/data-plane.ts";
+import { DEFAULT_RULES } from "../../src/model/failover.ts";
+import type { JsonObject } from "../../src/text/json.ts";
+import { CRDS } from "../kubernetes/world.ts";
+import { makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";
 import * as daemons from "../sim/failover/daemon.ts";
+import type { SimulatedPlane } from "../sim/failover/judge/data-planes.ts";
 import { CART, PORTS, Scene } from "../sim/failover/scene.ts";
 import { extractRelease, whyNoRelease } from "./source.ts";
 
 const skip = whyNoRelease();
 const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-released-`);
 after(() => folder.remove());
-if (!skip) extractRelease(folder.path, "ae2a2ca2", ["test"]);
+const RELEASES = { "0.9.0": "ae2a2ca2", "0.10.0": "1130928e" } as const;
+if (!skip)
+  for (const [version, commit] of Object.entries(RELEASES)) {
+    mkdirSync(`${folder.path}/${version}`);
+    extractRelease(`${folder.path}/${version}`, commit, ["test"]);
+  }
 
-/** West is drained, and has a UDP port. The exported and an attached Service have `publishNotReadyAddresses`. */
-async function countWritesOfUpgrade(t: TestContext, prepare?: (api: MemoryApi) => void): Promise<number> {
-  const old = (await import(`${folder.path}/test/sim/failover/daemon.ts`)) as typeof daemons;
+const CALICO = { metadata: { name: "felixconfigurations.crd.projectcalico.org" } };
+const CILIUM_1_17 = {
+  metadata: { name: "ciliumnodes.cilium.io", labels: { "io.cilium.k8s.crd.schema.version": "1.30.8" } },
+};
+
+interface Platform {
+  readonly dataPlane?: SimulatedPlane;
+  readonly crd?: JsonObject;
+}
+
+/**
+ * West is drained, and has a UDP port. The exported and an attached Service have `publishNotReadyAddresses`.
+ * @param extend adds further objects
+ */
+async function countWritesOfUpgrade(
+  t: TestContext,
+  version: keyof typeof RELEASES,
+  { dataPlane, crd }: Platform,
+  extend?: (scene: Scene) => void,
+): Promise<number> {
+  const old = (await import(`${folder.path}/${version}/test/sim/failover/daemon.ts`)) as typeof daemons;
   const { mock } = t.mock.method(daemons.SimulatedDaemon, "start", (options: daemons.DaemonOptions) =>
     old.SimulatedDaemon.start(options),
   );
   await using scene = new Scene(
     "upgrade",
     PORTS.map((port) => ({ ...port, targetPort: port.port })),
+    { dataPlane },
   );
   const { cluster } = scene;
-  prepare?.(cluster.api);
+  if (crd) cluster.api.put(CRDS, crd);
   cluster.serve(CART, false);
   cluster.annotate("cart", {}, { publishNotReadyAddresses: true });
   cluster.annotate("basket", { "causeway.dev/attach": "cart" }, { publishNotReadyAddresses: true });
   scene.setOwnPods(CART, [makeEndpoint("10.1.0.1")]);
   scene.setExport(makeState(WEST, { ports: PORTS }, [makeEndpoint("10.2.0.1", { ports: PORTS })]));
   cluster.setMember(WEST, { drain: {} });
+  extend?.(scene);
   await scene.start();
   await scene.passTime(60_000);
   assert.deepEqual(cluster.reachedAt("basket", "dns"), ["10.1.0.1"]);
@@ -48,16 +76,41 @@ async function countWritesOfUpgrade(t: TestContext, prepare?: (api: MemoryApi) =
 test("an upgrade from 0.9.0 rewrites no Service and no slice without ambient mode and Calico", {
   skip,
 }, async (t) => {
-  assert.equal(await countWritesOfUpgrade(t), 0);
+  assert.equal(await countWritesOfUpgrade(t, "0.9.0", {}), 0);
 });
 
 test("an upgrade from 0.9.0 rewrites the derived Service and the idle slices in ambient mode", {
   skip,
 }, async (t) => {
-  assert.equal(await countWritesOfUpgrade(t, (api) => api.put("namespaces", AMBIENT_NAMESPACE)), 3);
+  assert.equal(await countWritesOfUpgrade(t, "0.9.0", { dataPlane: "ztunnel" }), 3);
 });
 
 test("an upgrade from 0.9.0 rewrites the idle slices on Calico", { skip }, async (t) => {
-  const crd = { metadata: { name: "felixconfigurations.crd.projectcalico.org" } };
-  assert.equal(await countWritesOfUpgrade(t, (api) => api.put(CRDS, crd)), 2);
+  assert.equal(await countWritesOfUpgrade(t, "0.9.0", { crd: CALICO }), 2);
 });
+
+/** A policy prefers east. North is its reserve, with another target port at one pod, and a terminating pod. */
+function addReserve(scene: Scene): void {
+  const otherPorts = PORTS.map((port) => ({ ...port, port: port.port + 30_000 }));
+  scene.cluster.setRules(CART, DEFAULT_RULES);
+  scene.cluster.annotate("trolley", { "causeway.dev/attach": "cart" });
+  scene.setExport(
+    makeState(NORTH, { ports: PORTS }, [
+      makeEndpoint("10.3.0.1", { ports: PORTS }),
+      makeEndpoint("10.3.0.2", { ports: otherPorts }),
+      makeEndpoint("10.3.0.3", { ports: PORTS, ready: false, terminating: true }),
+    ]),
+  );
+}
+
+const PLATFORMS: Readonly<Record<string, Platform>> = {
+  ...Object.fromEntries(DATA_PLANES.map((dataPlane) => [`on ${dataPlane}`, { dataPlane }])),
+  "on Cilium 1.17": { crd: CILIUM_1_17 },
+  "on Calico": { crd: CALICO },
+  "in ambient mode": { dataPlane: "ztunnel" },
+};
+
+for (const [where, platform] of Object.entries(PLATFORMS))
+  test(`an upgrade from 0.10.0 rewrites no Service and no slice ${where}`, { skip }, async (t) => {
+    assert.equal(await countWritesOfUpgrade(t, "0.10.0", platform, addReserve), 0);
+  });

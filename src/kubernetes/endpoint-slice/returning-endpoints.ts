@@ -1,16 +1,11 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
 import type { EndpointPort } from "../../model/record.ts";
-import { CILIUM_SCHEMA_LABEL } from "../../model/well-known-labels.ts";
 import type { PlannedEndpoint, SlicePlan } from "../../resolve/outputs/plan-slices.ts";
-import { CILIUM_CRD_NAME, ciliumMinor } from "../client/platform-versions.ts";
-import type { Lister } from "../informer/lister.ts";
+import type { LocalDataPlane } from "../local-cluster/local-data-plane.ts";
 import { addressKey, reachedIn } from "../objects/reached-endpoints.ts";
-import type { CrdMetadata, EndpointSliceObject } from "../objects/types.ts";
+import type { EndpointSliceObject } from "../objects/types.ts";
 import { isRead, type Pauses } from "./endpoint-moves.ts";
-
-/** The first 1.x version of Cilium without the defect cilium/cilium#28094. */
-const FIXED_MINOR = 18;
 
 /**
  * Works around a defect of Cilium up to 1.17 (cilium/cilium#28094). Cilium ignores that a terminating endpoint is ready again,
@@ -18,25 +13,26 @@ const FIXED_MINOR = 18;
  * It does not do so if a port would lose its last endpoint in use.
  */
 export class ReturningEndpoints {
-  readonly #crds: Lister<CrdMetadata>;
+  readonly #dataPlane: Pick<LocalDataPlane, "traits">;
   readonly #pauses: Pauses;
   /** For each service: hashes of the addresses that are currently left out of its slices. */
   readonly #leftOut = new Map<ServiceName, ReadonlySet<number>>();
 
-  constructor(crds: Lister<CrdMetadata>, pauses: Pauses) {
-    this.#crds = crds;
+  constructor(dataPlane: Pick<LocalDataPlane, "traits">, pauses: Pauses) {
+    this.#dataPlane = dataPlane;
     this.#pauses = pauses;
   }
 
   /** @param observed the present slices of the import */
   leaveOut(
-    { service, clusters }: ImportedService,
+    { service, type, clusters }: ImportedService,
     plans: readonly SlicePlan[],
     observed: readonly EndpointSliceObject[],
   ): readonly SlicePlan[] {
-    if (!this.#hasDefect) return plans;
+    if (!this.#dataPlane.traits.missesReturningEndpoints) return plans;
     const read = observed.filter(({ meta }) => isRead(meta.labels));
-    const leftOut = this.#choose(service, plans, read);
+    // Only DNS reads the slices of a headless service, and it would deny the name of a pod that is left out.
+    const leftOut = type === "Headless" ? new Set<number>() : this.#choose(service, plans, read);
     if (leftOut.size === 0) {
       this.forget(service);
       return plans;
@@ -74,7 +70,7 @@ export class ReturningEndpoints {
    * @param observed the present slices with the endpoints of this cluster
    */
   isReturning({ service, clusters }: ImportedService, observed: readonly EndpointSliceObject[]): boolean {
-    if (!this.#hasDefect) return false;
+    if (!this.#dataPlane.traits.missesReturningEndpoints) return false;
     const written = observed.filter(({ meta }) => isRead(meta.labels)).map(reachedIn);
     const endpoints = clusters.find(({ own }) => own)?.endpoints ?? [];
     return endpoints.some(({ endpoint }) => {
@@ -87,11 +83,6 @@ export class ReturningEndpoints {
   forget(service: ServiceName): void {
     this.#leftOut.delete(service);
     this.#pauses.forget(service);
-  }
-
-  get #hasDefect(): boolean {
-    const cilium = this.#crds.get(CILIUM_CRD_NAME)?.meta.labels[CILIUM_SCHEMA_LABEL];
-    return (ciliumMinor(cilium) ?? FIXED_MINOR) < FIXED_MINOR;
   }
 
   #choose(

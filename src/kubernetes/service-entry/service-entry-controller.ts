@@ -81,7 +81,8 @@ export class ServiceEntryController {
   }
 
   warnings(): readonly ClusterWarning[] {
-    return [...(this.#context.local.dataPlane.isAmbient ? [AMBIENT_WARNING] : []), ...this.#listUnwritten()];
+    const { meshProxy } = this.#context.local.dataPlane.traits;
+    return [...(meshProxy?.conflictsWithServiceEntries ? [AMBIENT_WARNING] : []), ...this.#listUnwritten()];
   }
 
   #listUnwritten(): readonly ClusterWarning[] {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Pauses } from "../../../src/kubernetes/endpoint-slice/endpoint-moves.ts";
 import { ReturningEndpoints } from "../../../src/kubernetes/endpoint-slice/returning-endpoints.ts";
+import { traitsOf } from "../../../src/model/data-plane.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { CART, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
@@ -71,10 +72,10 @@ test("with Cilium 1.18 or later, an endpoint that is ready again stays in its sl
 });
 
 /** West is this cluster, and north is demoted. */
-function returningOn(schema = "1.30.8") {
+function returningOn(ciliumMinor = 17) {
   const clock = new VirtualClock();
-  const crds = { get: () => ({ meta: { labels: { "io.cilium.k8s.crd.schema.version": schema } } }) };
-  const returning = new ReturningEndpoints(crds as never, new Pauses(clock, { add: () => {} }));
+  const traits = traitsOf({ name: "cilium", basis: "recognised" }, { ciliumMinor });
+  const returning = new ReturningEndpoints({ traits }, new Pauses(clock, { add: () => {} }));
   const { endpoints } = planOf("a p ready1 ready2 down3");
   const imported = {
     service: CART,
@@ -127,7 +128,7 @@ test("ReturningEndpoints.isReturning finds a ready local pod that Cilium 1.17 ha
   assert.equal(returning.isReturning(imported, slices), true);
   assert.equal(returning.isReturning(imported, slices.slice(0, 2)), false);
   assert.equal(returning.isReturning({ ...imported, clusters: [] }, slices), false);
-  assert.equal(returningOn("1.31.11").returning.isReturning(imported, slices), false);
+  assert.equal(returningOn(18).returning.isReturning(imported, slices), false);
 });
 
 test("ReturningEndpoints leaves out an endpoint that was terminating on only one of its ports", () => {

@@ -48,7 +48,7 @@ function listServing({ api }: World): readonly string[] {
 function describe({ kubernetes }: World, isProxyPortOpen?: boolean): string {
   const { dataPlane } = kubernetes.local;
   return [
-    dataPlane.name,
+    dataPlane.status.name,
     dataPlane.status.basis,
     ...dataPlane.warnings(isProxyPortOpen).map(({ reason }) => reason),
   ].join(" ");

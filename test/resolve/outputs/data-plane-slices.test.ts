@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { traitsOf } from "../../../src/model/data-plane.ts";
 import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { HTTP, makeContext, makeEndpoint, makeState, NORTH, resolve, WEST } from "../builders.ts";
 
@@ -18,7 +19,10 @@ for (const dataPlane of ["ovn-kubernetes", "kube-router"] as const)
   ] as const)
     test(`on ${dataPlane}, a terminating pod ${outcome}`, () => {
       const west = makeState(WEST, { ports: [ADMIN, HTTP] }, [TERMINATING, ...others]);
-      const served = planSlices(resolve([west, IN_NORTH]), makeContext({ dataPlane }))
+      const served = planSlices(
+        resolve([west, IN_NORTH]),
+        makeContext({ dataPlane: traitsOf({ name: dataPlane, basis: "configured" }) }),
+      )
         .filter(({ endpoints }) => endpoints.some(({ endpoint, serving }) => serving && endpoint.terminating))
         .flatMap(({ ports }) => ports.map(({ name }) => name));
       assert.deepEqual(served, expected);
