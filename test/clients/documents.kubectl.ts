@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdtempDisposableSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempDisposableSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, before, describe, test } from "node:test";
 import { PROJECT } from "../../deploy/release/project.ts";
@@ -9,7 +9,7 @@ import { walkthrough } from "../../src/demo/walkthrough.ts";
 import { eventually } from "../support/eventually.ts";
 import { followPage } from "../support/samples.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
-import { adaptTo, runInShell } from "./documents.ts";
+import { adaptTo, allCommandsOf, runInShell } from "./documents.ts";
 import { findKubectl } from "./kubectl.ts";
 import { untilUndisturbed } from "./operate/demo.ts";
 
@@ -71,15 +71,19 @@ for (const replicas of [1, 2])
     });
   });
 
-const PAGES: readonly { path: string; until?: string }[] = [
-  { path: "README.md", until: "## Install it" },
-  ...["tutorial", "services", "failover", "incident", "maintain"].map((name) => ({
-    path: `deploy/manual/guide/${name}.md`,
-  })),
+/** The pages of one list share a demo. */
+const READINGS: readonly (readonly string[])[] = [
+  ["README.md", "deploy/manual/guide/tutorial.md"],
+  ...["services", "failover", "incident", "maintain"].map((name) => [`deploy/manual/guide/${name}.md`]),
 ];
 
-for (const page of PAGES)
-  test(`the commands of ${page.path} print its samples`, async () => {
+test("the tutorial names no file of a clone, so that it also works on an installed demo", () => {
+  const commands = allCommandsOf(readFileSync(`${PROJECT}deploy/manual/guide/tutorial.md`, "utf8"));
+  assert.doesNotMatch(commands, /deploy\/|src\/cli\//);
+});
+
+for (const pages of READINGS)
+  test(`the commands of ${pages.join(" and then ")} print the samples`, async () => {
     using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-documents-`);
     const kubectl = await findKubectl();
     const options = { folder: `${folder.path}/.causeway`, hasLinks: true };
@@ -90,5 +94,5 @@ for (const page of PAGES)
     // The demo runs already, and `followPage` waits for each sample.
     const run = (commands: string) =>
       runInShell(folder.path, kubectl, setup + adaptTo(demo, commands.replace(/^npm .*|; sleep \d+$/gm, "")));
-    await followPage(PROJECT + page.path, run, page.until);
+    for (const page of pages) await followPage(PROJECT + page, run);
   });

@@ -5,10 +5,11 @@ import type { ProblemCode } from "../../../src/model/problems.ts";
 import { expectCommand } from "../../cli/common/expect-command.ts";
 import { dig, exportService, status, unexportService } from "../../daemon/demo-clusters.ts";
 import { EXPORTS } from "../../daemon/kinds.ts";
+import { RUNBOOKS } from "../../deploy/runbooks.ts";
 import { eventually } from "../../support/eventually.ts";
 import { CONTEXTS } from "../operate/demo.ts";
 import { cutLinks, reinstall } from "../operate/primaries.ts";
-import { CHECK, commandAfter, follow, INCIDENT_PAGE, repair, run } from "./follow.ts";
+import { CHECK, commandAfter, follow, repair, run } from "./follow.ts";
 import {
   annotate,
   changeMember,
@@ -333,7 +334,12 @@ follow({
 follow({
   code: "PartlyRevoked",
   report: `${CHECK} --contexts east,west`,
-  stage: () => run(/`(kubectl patch csm north .*?)`/.exec(INCIDENT_PAGE)![1]!),
+  stage: () =>
+    run(
+      /`(kubectl patch csm north .*?)`/.exec(
+        RUNBOOKS.get("deploy/runbooks/peers/compromised-cluster.md")!,
+      )![1]!,
+    ),
   async take(_, printed) {
     await repair(printed);
     assert.equal(await kubectl.ok("--context west get csm north -o jsonpath={.spec.revoked}"), "true");
