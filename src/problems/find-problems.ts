@@ -4,6 +4,7 @@ import type { StatusFacts } from "./facts.ts";
 import { kindProblems } from "./kind-problems.ts";
 import { nodeProblems } from "./node-problems.ts";
 import { outsideServerProblems } from "./outside-problems.ts";
+import { ownPodProblems } from "./own-pod-problems.ts";
 import { findOwnProblems } from "./own-problems.ts";
 import { pathProblems } from "./path-problems.ts";
 import { pauseProblems } from "./pause-problems.ts";
@@ -21,6 +22,7 @@ export function findProblems(
     ...findOwnProblems(facts),
     ...facts.members.filter(({ self }) => !self).flatMap((member) => memberProblems(member, facts)),
     ...facts.members.flatMap(pathProblems),
+    ...facts.members.flatMap((member) => ownPodProblems(member, facts.nodes?.down)),
     ...nodeProblems(facts, facts.self.pause !== undefined),
     ...pauseProblems(facts),
     ...facts.seeds.flatMap((seed) => seedProblems(seed, facts.members)),

@@ -53,7 +53,12 @@ export class Scene {
   }
 
   addGroup(namespace: string): Group {
-    const service = { name: parseServiceName(`${namespace}/cart`), groups: [], usedPorts: ["http"] };
+    const service = {
+      name: parseServiceName(`${namespace}/cart`),
+      groups: [],
+      localPorts: [],
+      usedPorts: ["http"],
+    };
     return new Group(this.peer, service, "http", "IPv4");
   }
 

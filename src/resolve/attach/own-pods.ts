@@ -1,10 +1,16 @@
 /** The pods that an attached Service has of its own. Kubernetes lists them, so Causeway cannot take them out of use. */
 import type { AttachedService, AttachmentProblem } from "../../model/attached-service.ts";
 import { withoutDuplicates } from "../../model/duplicate-endpoints.ts";
-import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
+import {
+  hasFailure,
+  type ImportedCluster,
+  type ImportedEndpoint,
+  type ImportedService,
+} from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { Endpoint } from "../../model/record.ts";
 import { primaryOf } from "../../model/term.ts";
+import { findKeptFailure } from "../selection/kept-failures.ts";
 import { isOnDownNode } from "../selection/port-groups.ts";
 
 /** This cluster's part of the import, if it comes from the attached Service. */
@@ -23,12 +29,13 @@ export function findOwnPods(
 ): ImportedCluster | undefined {
   const endpoints = attached.ownEndpoints ?? (findOwnExport(attached, imported) && []);
   if (endpoints === undefined) return undefined;
-  // The node check marks endpoints only in the export.
-  const down = new Set(
-    imported.clusters
-      .find(({ own }) => own)
-      ?.endpoints.filter(isOnDownNode)
-      .map(({ endpoint }) => endpoint.address),
+  // The checks mark endpoints only in the export.
+  const failed = imported.clusters.find(({ own }) => own)?.endpoints.filter(hasFailure) ?? [];
+  const down = new Set(failed.filter(isOnDownNode).map(({ endpoint }) => endpoint.address));
+  const failedAt = Map.groupBy(failed, ({ endpoint }) => endpoint.address);
+  const pods = withoutDuplicates(endpoints);
+  const keptFailures = pods.flatMap(({ address, ready, ports }) =>
+    ready ? (failedAt.get(address) ?? []).flatMap((each) => findKeptFailure(each, ports)) : [],
   );
   const toImported = (endpoint: Endpoint): ImportedEndpoint => {
     const each = { endpoint, ports: endpoint.ports, listed: endpoint.ready };
@@ -42,7 +49,8 @@ export function findOwnPods(
     sinceMs: 0,
     nearness: 0,
     record: { ...imported.clusters[0]!.record, ports: attached.ports },
-    endpoints: withoutDuplicates(endpoints).map(toImported),
+    endpoints: pods.map(toImported),
+    ...(keptFailures.length > 0 && { keptFailures }),
   };
 }
 
