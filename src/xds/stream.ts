@@ -78,7 +78,8 @@ export class Stream {
   }
 
   describe(): XdsClient {
-    const targets = this.names.listener;
+    // A gRPC client begins with the listener of a target. A plain Envoy has its own listeners, and requests only endpoints.
+    const targets = this.names.listener.size > 0 ? this.names.listener : this.names.endpoints;
     const rejection = this.#rejection;
     return {
       address: this.source.address,

@@ -45,6 +45,13 @@ function setUp(limits: Partial<XdsLimits> = {}) {
 }
 
 describe("Streams", () => {
+  test("reports the targets of a client that requests only endpoints, as a plain Envoy does", async () => {
+    const { connect, streams } = setUp();
+    await connect().request("endpoints", ["a", "b"]);
+    const [{ targetCount, targets } = assert.fail("no client")] = streams.report().clients;
+    assert.deepEqual([targetCount, targets], [2, ["a", "b"]]);
+  });
+
   test("sends all listeners when the names change, and nothing for an acknowledgement", async () => {
     const client = setUp().connect();
     await client.request("listener", ["a"]);
