@@ -4,6 +4,7 @@ import { seededRandom } from "../world/random.ts";
 import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
 import { DAY_STEPS, DayWorld } from "./day/day-world.ts";
 import { QUIET_STEPS, QuietWorld } from "./day/quiet-world.ts";
+import { TAKEOVER_STEPS, TakeoverWorld } from "./half-failures/takeover-world.ts";
 import { playIsolation } from "./isolation/isolation-world.ts";
 import { SIMULATED_PLANES, type SimulatedPlane } from "./judge/data-planes.ts";
 import { checkLaws } from "./laws/laws.ts";
@@ -40,6 +41,7 @@ export const WORLDS = {
   day: (seed) => play(seed, new DayWorld(`day ${seed}`), DAY_STEPS),
   quiet: (seed) => play(seed, new QuietWorld(`quiet ${seed}`), QUIET_STEPS),
   terms: (seed) => play(seed, new TermWorld(`terms ${seed}`), TERM_STEPS),
+  takeovers: (seed) => play(seed, new TakeoverWorld(`takeovers ${seed}`), TAKEOVER_STEPS),
   laws: async (seed) => void (await checkLaws(seed)),
   isolation: playIsolation,
   networks: playTwoNetworks,

@@ -40,6 +40,11 @@ export class Balancer implements KubeClient {
       if (plurals.test(watch.plural) && Number.isFinite(watch.lagMs)) watch.lagMs = lagMs;
   }
 
+  /** Whether an open watch of a matching kind has stalled or lags. */
+  isLate(plurals: RegExp): boolean {
+    return this.#watches.values().some(({ plural, lagMs }) => plurals.test(plural) && lagMs > 0);
+  }
+
   get openWatchCount(): number {
     return this.#watches.size;
   }

@@ -42,7 +42,10 @@ export class HalfFailureScene implements AsyncDisposable {
   areConnected = true;
   /** Every address that west has had for `cart`, in order. */
   readonly cartHistory: string[] = [];
+  /** Called when west has received a log. */
+  onLog = (_signer: SceneReplica): void => {};
   readonly #replicas: SceneReplica[] = [];
+  readonly #withoutLastLog = new Set<SceneReplica>();
   #west: SimulatedDaemon | undefined;
 
   constructor() {
@@ -74,7 +77,6 @@ export class HalfFailureScene implements AsyncDisposable {
     );
     for (const { gossip } of [this.#west, daemon])
       gossip.setMembers([memberView(EAST), memberView(WEST)], false);
-    daemon.gossip.afterSigning = () => this.#sendLog(daemon);
     const elector: LeaderElector = new LeaderElector({
       ...parts,
       namespace: "causeway-system",
@@ -92,9 +94,21 @@ export class HalfFailureScene implements AsyncDisposable {
     });
     daemon.join(elector);
     const replica = { daemon, elector, balancer };
-    this.#replicas.push(replica);
-    for (const other of this.#replicas) if (other.daemon.gossip.maySign) this.#sendLog(other.daemon);
+    daemon.gossip.afterSigning = () => this.#sendLog(replica);
+    if (this.#replicas.push(replica) > 1) this.#withoutLastLog.add(replica);
+    this.#sendCurrentLog();
     return replica;
+  }
+
+  /** Gives the replicas their session back. */
+  reconnect(): void {
+    this.areConnected = true;
+    this.#sendCurrentLog();
+  }
+
+  /** Whether a replica has not received the last log of another leader. */
+  hasMissedLog(replica: SceneReplica): boolean {
+    return this.#withoutLastLog.has(replica);
   }
 
   export(name: string, pod: string): void {
@@ -139,13 +153,22 @@ export class HalfFailureScene implements AsyncDisposable {
     await this.#west?.[Symbol.asyncDispose]();
   }
 
-  #sendLog(leader: SimulatedDaemon): void {
-    const { log } = leader.gossip;
+  #sendCurrentLog(): void {
+    for (const replica of this.#replicas) if (replica.daemon.gossip.maySign) this.#sendLog(replica);
+  }
+
+  #sendLog(leader: SceneReplica): void {
+    const { log } = leader.daemon.gossip;
     this.#west?.gossip.receive(log);
     const pod = this.podInWest() ?? "none";
     if (pod !== this.cartHistory.at(-1)) this.cartHistory.push(pod);
-    for (const { daemon } of this.#replicas)
-      if (daemon !== leader && this.areConnected) daemon.gossip.receive(log);
+    this.onLog(leader);
+    for (const follower of this.#replicas.filter((each) => each !== leader)) {
+      if (this.areConnected) {
+        follower.daemon.gossip.receive(log);
+        this.#withoutLastLog.delete(follower);
+      } else this.#withoutLastLog.add(follower);
+    }
   }
 }
 
