@@ -1,4 +1,4 @@
-import { bySeverity } from "../model/problems.ts";
+import { bySeverity, isReportedBy } from "../model/problems.ts";
 import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
 import type { StatusFacts } from "./facts.ts";
 import { kindProblems } from "./kind-problems.ts";
@@ -42,8 +42,10 @@ export function findProblems(
     ...xdsProblems(facts.xds, facts.nowMs),
     ...facts.exports.flatMap(exportProblems),
     ...(facts.withdrawnImports ?? []).map((withdrawn) => withdrawnProblem(withdrawn, facts.members)),
-    ...ofImports,
     ...facts.api.kinds.flatMap((kind) => kindProblems(kind, facts.api.available, facts.nowMs)),
   ];
-  return problems.sort(bySeverity);
+  // Imports keep no error of a former leader. A follower also finds a primary that waits, which matters most while no replica leads.
+  return [...problems.filter(({ code }) => isReportedBy(code, facts.self.sequencer)), ...ofImports].sort(
+    bySeverity,
+  );
 }

@@ -40,6 +40,8 @@ export class HalfFailureScene implements AsyncDisposable {
   readonly westApi = createApi(this.clock);
   /** Whether the replicas of east have a session. */
   areConnected = true;
+  /** Whether the next replicas of east write ServiceEntries. */
+  hasIstio = false;
   /** Every address that west has had for `cart`, in order. */
   readonly cartHistory: string[] = [];
   /** Called when west has received a log. */
@@ -70,7 +72,7 @@ export class HalfFailureScene implements AsyncDisposable {
       client: this.westApi,
     });
     const daemon = await SimulatedDaemon.start(
-      { ...parts, member: memberRecord(EAST), isLeader: false },
+      { ...parts, member: memberRecord(EAST), isLeader: false, hasIstio: this.hasIstio },
       ({ gossip }) => {
         gossip.maySign = false;
       },
