@@ -8,8 +8,6 @@ export const MAX_TABLE_BYTES = 512 * 1_024 * 1_024;
  * headless service has one in each zone, and one for each address.
  */
 export const SLOT_COUNT = 2 ** 21;
-/** Maximum number of A or AAAA records per name. The most preferred endpoints are kept, and the omitted ones are counted. */
-export const MAX_ADDRESSES = 1_000;
 
 /** Limits that the options of the server can replace. */
 export interface DnsLimits extends TcpLimits {

@@ -1,12 +1,13 @@
 import { randomInt } from "node:crypto";
 import { DNS_SETTINGS } from "../config/dns-settings.ts";
 import type { ImportedService } from "../model/imported-service.ts";
+import { MAX_ADDRESSES_PER_NAME } from "../model/limits.ts";
 import { nameOf, namespaceOf, type ServiceName } from "../model/names.ts";
 import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import type { NameLookup } from "../model/network/name-lookup.ts";
 import { type Clock, systemClock } from "../runtime/clock.ts";
 import { type Histogram, HistogramCounter } from "../runtime/histogram.ts";
-import { DNS_LIMITS, MAX_ADDRESSES, MAX_TABLE_BYTES, SLOT_COUNT } from "./dns-limits.ts";
+import { DNS_LIMITS, MAX_TABLE_BYTES, SLOT_COUNT } from "./dns-limits.ts";
 import { hashName, parseZones, wireName } from "./message/name.ts";
 import { defaultNameServers } from "./name-servers.ts";
 import type { DnsOptions } from "./options.ts";
@@ -109,7 +110,7 @@ export class DnsServer implements AsyncDisposable {
     const catalog = new Catalog(table, {
       zones,
       ttlSeconds,
-      maxAddresses: MAX_ADDRESSES,
+      maxAddresses: MAX_ADDRESSES_PER_NAME,
       nameServers,
       ...(content && { content }),
     });

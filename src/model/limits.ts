@@ -16,6 +16,11 @@ export const MAX_EXPORTED_ENTRIES = 32;
 export const MAX_EXPORTED_LABEL_BYTES = 4_096;
 export const MAX_EXPORTED_ANNOTATION_BYTES = 8_192;
 
+/** Maximum number of A or AAAA records per name. */
+export const MAX_ADDRESSES_PER_NAME = 1_000;
+/** Maximum endpoints in an Istio ServiceEntry. Istio allows 4,096, but each change of one endpoint rewrites the whole object. */
+export const MAX_ENDPOINTS_PER_ENTRY = 1_000;
+
 /**
  * When a CRD is deleted, its objects stay in effect until this long after the CRD is installed again. GitOps tools need this
  * time to recreate the objects: Argo CD 3 to 4 minutes, Flux usually 10.

@@ -6,6 +6,9 @@ import { OUTSIDE_ANNOTATION } from "./well-known-labels.ts";
 export const OUTSIDE_TARGETS = ["LoadBalancer", "Pods"] as const;
 export type OutsideTarget = (typeof OUTSIDE_TARGETS)[number];
 
+/** Maximum number of addresses of a name: as many records as a DNS message holds. Each reply has a few of them. */
+export const MAX_OUTSIDE_ADDRESSES = { IPv4: 4_077, IPv6: 2_330 } as const;
+
 /** The name of a service in the zone for clients outside the clusters. The fields appear in /status and /explain. */
 export interface OutsideName {
   readonly name: string;

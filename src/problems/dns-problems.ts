@@ -14,7 +14,7 @@ export interface DnsOmissionFacts {
 const TABLE_FULL =
   "DNS has no room for all names of this service, and answers unknown names with SERVFAIL: import fewer services, or headless ones with fewer pods";
 const OVER_LIMIT =
-  "a name has at most 1,000 addresses, and an answer 64 KiB. The preferred endpoints are kept, and each pod keeps its own name";
+  "a name has at most 1,000 addresses, and an answer 64 KiB. Preferred tiers are kept first, clusters share the room in proportion to their pods, and each pod keeps its own name";
 const NAME_TOO_LONG =
   "a port name of 63 characters is too long for an SRV record, and a whole name may have 253. Shorten the name of the port or the pod";
 

@@ -74,9 +74,10 @@ export function explainLookup(lookup: Lookup): Pick<ExplainedTarget, "priorities
   if (lookup.kind === "unknown") return { priorities: [], because: lookup.because };
   const priorities = lookup.priorities.map(({ use, clusters }) => ({
     use,
-    clusters: clusters.map(({ cluster, endpoints, ratio }) => ({
+    clusters: clusters.map(({ cluster, endpoints, ratio, omitted }) => ({
       cluster,
       endpoints: endpoints.length,
+      ...(omitted !== undefined && { omitted }),
       percent: Math.round(ratio * 1_000) / 10,
     })),
   }));

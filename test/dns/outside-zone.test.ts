@@ -3,6 +3,10 @@ import { test } from "node:test";
 import { outsideZoneOptions } from "../../src/dns/outside-zone.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import { parseClusterId } from "../../src/model/names.ts";
+import { MAX_OUTSIDE_ADDRESSES } from "../../src/model/outside.ts";
+import { OUTSIDE_ANNOTATION } from "../../src/model/well-known-labels.ts";
+import { resolveOutside } from "../../src/resolve/outside.ts";
+import { EAST, makeEndpoint, makeInput, makeState, WEST } from "../resolve/builders.ts";
 import { addressesIn, decode } from "./decode.ts";
 import { InProcess } from "./in-process.ts";
 import { UdpClient } from "./raw-clients.ts";
@@ -120,6 +124,27 @@ test("the outside zone answers 8 addresses of a large service, and all of them i
     for (const address of addressesIn(reply)) seen.add(address);
   }
   assert.equal(seen.size, addresses.length);
+});
+
+test("clusters share a full name of the outside zone, and the report has exactly the addresses that are served", () => {
+  for (const [family, type, addressOf] of [
+    ["IPv4", "A", (network: number, at: number) => `10.${network}.${at >> 7}.${at % 128}`],
+    ["IPv6", "AAAA", (network: number, at: number) => `fd00:${network}::${(at + 1).toString(16)}`],
+  ] as const) {
+    const record = { annotations: [[OUTSIDE_ANNOTATION, "Pods"]], ipFamilies: [family] } as const;
+    const many = Array.from({ length: 4_200 }, (_, at) => makeEndpoint(addressOf(1, at)));
+    const states = [makeState(EAST, record, many), makeState(WEST, record, [makeEndpoint(addressOf(2, 1))])];
+    const rules = { zone: ZONE, isNamespaceServed: () => true, whyRefused: () => undefined };
+    const { outside } = resolveOutside(makeInput(states), states, rules)!;
+    const [east, west] = outside.clusters;
+    const room = MAX_OUTSIDE_ADDRESSES[family] - 1;
+    assert.equal(east!.because, `its ready pods; the name has room for ${room} of its 4200 addresses`);
+    assert.deepEqual([east!.addresses.length, west!.addresses.length], [room, 1]);
+    const large = serve([{ ...clusterSetIp("shop/cart", []), outside }]);
+    assert.equal(large.catalog.omittedCount, 0);
+    const answered = addressesIn(large.ask(query(CART, type))!);
+    assert.equal(answered.length, 8);
+  }
 });
 
 test("the outside zone sends at most 512 bytes over UDP, also with the longest names", () => {

@@ -58,8 +58,8 @@ test("resolveService has the values of the oldest export, except for ports and f
 test("resolveService has the same result in every cluster (KEP-1645, Conflict resolution)", () => {
   fc.assert(
     fc.property(exportStates, (states) => {
-      const { clusters: east, ...inEast } = resolve(states, { self: EAST });
-      const { clusters: west, ...inWest } = resolve(states, { self: WEST });
+      const { clusters: east, importer: _east, ...inEast } = resolve(states, { self: EAST });
+      const { clusters: west, importer: _west, ...inWest } = resolve(states, { self: WEST });
       assert.deepEqual(inEast, inWest);
       assert.deepEqual(
         east.map(({ cluster }) => cluster),

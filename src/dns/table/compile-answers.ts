@@ -1,4 +1,5 @@
 import { readIpv4, readIpv6 } from "../../model/network/address.ts";
+import { inServingOrder } from "../../resolve/outputs/shared-cap.ts";
 import { writeUint16, writeUint32 } from "../message/bytes.ts";
 import { labelStarts, MAX_NAME_BYTES, wireName, type Zone } from "../message/name.ts";
 import {
@@ -90,6 +91,14 @@ interface CompiledSet {
   readonly additionals: readonly Uint8Array[];
 }
 
+interface EncodedTarget {
+  readonly target: Target;
+  /** The index of its tier. */
+  readonly priority: number;
+  /** Undefined if the name of the target is too long. */
+  readonly record: Uint8Array | undefined;
+}
+
 /** Default rank of SRV targets. With equal weights above 0, clients choose at random, even if a cache keeps the order. */
 const EQUAL_RANK = { priority: 0, weight: 1 };
 
@@ -134,8 +143,31 @@ class SetCompiler {
       case "srv":
         break;
     }
-    const records = this.#set(TYPE_SRV, set.tiers, (target) => this.#service(target));
+    const encoded = set.tiers.map((tier, priority) =>
+      tier.map((target) => ({ target, priority, record: this.#service(target) })),
+    );
+    const records = this.#set(TYPE_SRV, this.#fitIntoMessage(encoded, set.seed), (each) => each.record);
     return { ...records, additionals: this.#glue(set.tiers) };
+  }
+
+  /** SRV records have the long names of pods, so they can exceed a message below the cap on their number. */
+  #fitIntoMessage(tiers: Tiers<EncodedTarget>, seed: string): Tiers<EncodedTarget> {
+    const all = tiers.flat().filter((each) => each.record !== undefined);
+    let excessBytes = all.reduce((sum, each) => sum + each.record!.length, -MAX_ANSWER_BYTES);
+    if (excessBytes <= 0) return tiers;
+    const placeOf = ({ target: { cluster = "", name }, priority }: EncodedTarget) => ({
+      cluster,
+      priority,
+      key: name,
+    });
+    const omitted = new Set<EncodedTarget>();
+    for (const each of inServingOrder(all, placeOf, seed).toReversed()) {
+      if (excessBytes <= 0) break;
+      excessBytes -= each.record!.length;
+      omitted.add(each);
+    }
+    this.omittedCount += omitted.size;
+    return tiers.map((tier) => tier.filter((each) => !omitted.has(each)));
   }
 
   #set<T>(type: number, tiers: Tiers<T>, toRecord: (value: T) => Uint8Array | undefined): CompiledSet {

@@ -11,6 +11,8 @@ export interface Target {
   /** Name relative to the zone. */
   readonly name: string;
   readonly port: number;
+  /** The cluster of a pod. */
+  readonly cluster?: string;
   /** All addresses of the target, of both families. */
   readonly addresses: readonly string[];
   /** Priority and weight (RFC 2782), if a failover policy ranks the clusters. If absent, all targets are equal. */
@@ -26,7 +28,8 @@ export type RecordSet =
   | { readonly kind: "txt"; readonly text: string; readonly ttlSeconds: number }
   | { readonly kind: "ptr"; readonly targets: readonly string[] }
   | { readonly kind: "address"; readonly family: IpFamily; readonly tiers: Tiers<string> }
-  | { readonly kind: "srv"; readonly tiers: Tiers<Target> };
+  /** `seed` decides which targets of a cluster stay if not all fit into a message. */
+  | { readonly kind: "srv"; readonly tiers: Tiers<Target>; readonly seed: string };
 
 /** The record sets of a name. A name without record sets exists, too: its answer is NODATA (RFC 8020). */
 export interface NameAnswers {
@@ -127,9 +130,9 @@ export function addressSets(tiers: Tiers<string>): RecordSet[] {
   return sets;
 }
 
-export function srvSets(tiers: Tiers<Target>): RecordSet[] {
+export function srvSets(tiers: Tiers<Target>, seed = ""): RecordSet[] {
   const own = filled(tiers);
-  return own.length > 0 ? [{ kind: "srv", tiers: own }] : [];
+  return own.length > 0 ? [{ kind: "srv", tiers: own, seed }] : [];
 }
 
 function filled<T>(tiers: Tiers<T>): Tiers<T> {

@@ -1,4 +1,5 @@
 import type { ImportedService } from "../../model/imported-service.ts";
+import { MAX_ENDPOINTS_PER_ENTRY } from "../../model/limits.ts";
 import { type ClusterId, nameOf, namespaceOf } from "../../model/names.ts";
 import type { Port } from "../../model/record.ts";
 import { SERVICE_ACCOUNT_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
@@ -27,9 +28,6 @@ interface Workload {
   readonly serviceAccount?: string;
 }
 
-/** Lower than Istio's limit of 4,096, because each change of one endpoint rewrites the whole object. */
-const MAX_ENDPOINTS = 1_000;
-
 /**
  * Builds the ServiceEntries of an import, by name. Each endpoint of a ServiceEntry must serve all of its ports, so ports whose
  * endpoints differ get separate ServiceEntries for the same host. UDP, SCTP and node-local services are left to kube-proxy.
@@ -46,7 +44,7 @@ export function serviceEntrySpecs(
   const ports = imported.ports
     .filter(({ protocol }) => protocol === "TCP")
     .map((port) => {
-      const endpoints = weighEndpoints(imported, port, importer, MAX_ENDPOINTS);
+      const endpoints = weighEndpoints(imported, port, importer, MAX_ENDPOINTS_PER_ENTRY);
       return { port: portOf(port), endpoints, workloads: endpoints.map(workloadOf) };
     });
   for (const group of Map.groupBy(ports, ({ workloads }) => JSON.stringify(workloads)).values()) {

@@ -68,6 +68,8 @@ export interface ExplainedTarget {
     readonly clusters: readonly {
       readonly cluster: string;
       readonly endpoints: number;
+      /** Number of further endpoints for which the list has no room. Absent if there are none. */
+      readonly omitted?: number;
       /** Part of the calls while the priority is in use. */
       readonly percent: number;
     }[];

@@ -7,7 +7,7 @@ import { type Endpoint, type IpFamily, isDraining, type Port } from "../../model
 import { type ClusterPlan, countReady, type Plan, standbyRoles } from "../selection/plan.ts";
 import { plansOf } from "../selection/plans-of.ts";
 import { viewOfPort } from "./port-views.ts";
-import { pickSome } from "./weighted-sample.ts";
+import { keepWithinCap } from "./shared-cap.ts";
 
 /** Endpoints that a client uses only if it can reach no endpoint of an earlier priority. */
 export interface Priority {
@@ -19,6 +19,8 @@ export interface Priority {
     readonly ratio: number;
     /** One or more. */
     readonly endpoints: readonly HostPort[];
+    /** Number of further endpoints for which the list has no room. Absent if there are none. */
+    readonly omitted?: number;
   }[];
 }
 
@@ -27,7 +29,14 @@ export interface ClusterSample {
   readonly exporter: ImportedCluster;
   readonly ratio: number;
   readonly endpoints: readonly { readonly endpoint: Endpoint; readonly port: number }[];
+  readonly omitted: number;
 }
+
+/**
+ * The part of the cap that a later priority keeps even if the earlier ones fill the list. Without it, a client would have nothing
+ * to fail over to, or would send all its calls to a few pods.
+ */
+const MIN_STANDBY_RATIO = 0.1;
 
 interface UsedEndpoint {
   readonly exporter: ImportedCluster;
@@ -41,7 +50,7 @@ interface UsedEndpoint {
 /**
  * Lists the endpoints of a port for a client that supports weights and priorities. Each cluster gets exactly the share of the
  * plan, also a share that is too small for EndpointSlices. No priority is empty, and no address and port occurs twice.
- * @param maxCount if there are more endpoints, each cluster is reduced to a sample, whose size is rounded up
+ * @param maxCount if there are more endpoints, each cluster is reduced to a sample, and the first priority is served first
  */
 export function prioritizeEndpoints(
   imported: ImportedService,
@@ -49,18 +58,20 @@ export function prioritizeEndpoints(
   importer: ClusterId,
   maxCount: number,
 ): readonly Priority[] {
-  const priorities = groupByUse(imported, port);
-  const keptRatio = maxCount / priorities.reduce((sum, [, used]) => sum + used.length, 0);
-  return priorities.map(([use, used]) => ({
-    use,
-    clusters: sampleClusters(used, keptRatio, importer, imported.service).map(
-      ({ exporter, ratio, endpoints }) => ({
+  let room = maxCount;
+  return groupByUse(imported, port).map(([use, used]) => {
+    const count = Math.max(room, Math.ceil(maxCount * MIN_STANDBY_RATIO));
+    room -= used.length;
+    const clusters = sampleClusters(used, count, importer, imported.service).map(
+      ({ exporter, ratio, endpoints, omitted }) => ({
         cluster: exporter.cluster,
         ratio,
         endpoints: endpoints.map((each) => ({ host: each.endpoint.address, port: each.port })),
+        ...(omitted > 0 && { omitted }),
       }),
-    ),
-  }));
+    );
+    return { use, clusters };
+  });
 }
 
 /** The first priority of {@link prioritizeEndpoints}, for a client that has no others. */
@@ -71,32 +82,31 @@ export function firstPriority(
   maxCount: number,
 ): readonly ClusterSample[] {
   const used = groupByUse(imported, port)[0]?.[1] ?? [];
-  return sampleClusters(used, maxCount / used.length, importer, imported.service);
+  return sampleClusters(used, maxCount, importer, imported.service);
 }
 
 function sampleClusters(
   used: readonly UsedEndpoint[],
-  keptRatio: number,
+  maxCount: number,
   importer: ClusterId,
   service: ServiceName,
 ): readonly ClusterSample[] {
-  const groups = [...Map.groupBy(used, ({ exporter }) => exporter)];
-  const sizes = groups.map(([, some]) => some[0]!.size || some.length);
-  const total = sizes.reduce((sum, size) => sum + size, 0);
-  return groups.map(([exporter, some], at) => {
-    const items = some.map(({ endpoint, port }) => ({
-      endpoint,
-      port,
-      address: endpoint.address,
-      weight: 1,
-    }));
-    const endpoints = pickSome(items, Math.ceil(some.length * keptRatio - EPSILON), importer, service);
-    return { exporter, ratio: sizes[at]! / total, endpoints };
+  const placeOf = ({ exporter, endpoint }: UsedEndpoint) => ({
+    cluster: exporter.cluster,
+    key: endpoint.address,
   });
+  const kept = keepWithinCap(used, maxCount, placeOf, `${importer} ${service}`);
+  const all = Map.groupBy(used, ({ exporter }) => exporter);
+  const samples = Array.from(
+    Map.groupBy(kept, ({ exporter }) => exporter),
+    ([exporter, endpoints]) => {
+      const { length } = all.get(exporter)!;
+      return { exporter, endpoints, omitted: length - endpoints.length, size: endpoints[0]!.size || length };
+    },
+  );
+  const total = samples.reduce((sum, { size }) => sum + size, 0);
+  return samples.map(({ size, ...sample }) => ({ ...sample, ratio: size / total }));
 }
-
-/** Smaller fractions are rounding errors. */
-const EPSILON = 1e-9;
 
 /** A headless service has the endpoints that are selected for the port, in the first IP family that has any. */
 function listNamed(imported: ImportedService, port: Port): readonly UsedEndpoint[] {

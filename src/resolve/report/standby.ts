@@ -17,6 +17,7 @@ export function hasStandby(imported: ImportedService): boolean {
 const WORKING: readonly Reason[] = [
   "preferred",
   "othersPreferred",
+  "noRoom",
   "belowMinReady",
   "shareTooSmall",
   "returning",

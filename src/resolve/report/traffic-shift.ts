@@ -244,6 +244,8 @@ function findChangeInTier(
 
 /** A cluster has recovered only if it was the cause itself. One that worked all the time returns because of the others. */
 function whyReturned(before: Moment, after: Moment, clusters: readonly ClusterId[]): string {
+  if (clusters.length > 0 && clusters.every((each) => partOf(before.routes, each)?.because === "noRoom"))
+    return `the name has room for addresses of ${clusters.join(", ")} again`;
   const recovered = clusters.filter((cluster) => {
     const [was, is] = [partOf(before.routes, cluster), partOf(after.routes, cluster)];
     return was?.because === "belowMinReady" ? (is?.ready ?? 0) > was.ready : !WORKING.has(was?.because);
@@ -284,7 +286,12 @@ function hasWorsened(was: TierCluster, is: TierCluster): boolean {
   return is.because !== was.because && !WORKING.has(is.because);
 }
 
-const WORKING: ReadonlySet<Reason | undefined> = new Set(["preferred", "othersPreferred", "shareTooSmall"]);
+const WORKING: ReadonlySet<Reason | undefined> = new Set([
+  "preferred",
+  "othersPreferred",
+  "shareTooSmall",
+  "noRoom",
+]);
 
 /** Clusters of the active tier that receive traffic for a port, in any IP family. */
 function receiversOf(routes: readonly TrafficRoute[], port: string | undefined): ReadonlySet<ClusterId> {

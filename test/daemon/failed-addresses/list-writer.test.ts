@@ -235,15 +235,16 @@ test("a replica that becomes the leader again corrects the list of the leader in
   await scene.expectAfter(2, []);
 });
 
-test("the list has a limit", async () => {
+test("the failed clusters of a service share a full list in proportion to their pods", async () => {
   await using scene = await ListScene.start({ hasChecks: false });
-  const addresses = Array.from(
-    { length: MAX_FAILED_ADDRESSES + 1 },
-    (_, at) => `10.2.${at >> 7}.${at % 128}`,
-  );
-  scene.export(
-    WEST,
-    addresses.map((address) => makeEndpoint(address, { isNodeDown: true })),
-  );
-  await scene.expectAfter(5, addresses.slice(0, -1).sort());
+  const failed = (network: number, length: number) =>
+    Array.from({ length }, (_, at) =>
+      makeEndpoint(`10.${network}.${at >> 7}.${at % 128}`, { isNodeDown: true }),
+    );
+  scene.export(EAST, [makeEndpoint("10.1.0.1")]);
+  scene.export(NORTH, failed(3, MAX_FAILED_ADDRESSES));
+  scene.export(WEST, failed(2, MAX_FAILED_ADDRESSES / 4));
+  await scene.pass(5);
+  const count = (prefix: string) => scene.listed.filter((address) => address.startsWith(prefix)).length;
+  assert.deepEqual([count("10.3."), count("10.2.")], [4_000, 1_000]);
 });

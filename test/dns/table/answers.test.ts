@@ -284,7 +284,7 @@ test("answersOf limits the addresses of a service to the preferred ones, and kee
     { cluster: "own", tier: 0, endpoints: endpoints(0) },
   ]);
   const limits = { maxAddresses: 4 };
-  assert.deepEqual(answers(service, limits)["db.shop.svc"], ["IPv4 10.0.0.0 10.0.0.1 10.0.0.2 | 10.0.2.0"]);
+  assert.deepEqual(answers(service, limits)["db.shop.svc"], ["IPv4 10.0.0.0 10.0.0.1 10.0.0.2 | 10.0.2.1"]);
   assert.deepEqual(answers(service, limits)["10-0-2-2.far.db.shop.svc"], ["IPv4 10.0.2.2"]);
   assert.equal(answersOf(service, limits).omittedCount, 2);
 });

@@ -104,7 +104,7 @@ test("serviceEntrySpecs limits the endpoints of a large service, and keeps the s
   const many = Array.from({ length: 5_000 }, (_, at) => makeEndpoint(`10.2.${at >> 7}.${(at & 127) + 1}`));
   const { "10.1.0.1": east, ...west } = weightsOf([IN_EAST, makeState(WEST, {}, many)]);
   assert.equal(east, 200);
-  assert.deepEqual(Object.values(west), Array(1_000).fill(1_000));
+  assert.deepEqual(Object.values(west), Array(999).fill(1_000));
 });
 
 test("serviceEntrySpecs selects protocols as Istio does for Services", () => {

@@ -149,6 +149,14 @@ describe("prioritizeEndpoints", () => {
     assert.equal(chosenOf(CANARY), "chosen: east 2 97%, west 1 3%");
   });
 
+  test("serves the first priority first, and keeps a tenth of the cap for a reserve that has no room", () => {
+    const failover = wishes({ rules: { ...IN_ORDER, mode: "activePassive" } });
+    const summarizeFor = (east: number) =>
+      summarize(resolve([pods(EAST, east), pods(WEST, 200)], { failover }), 100);
+    assert.deepEqual(summarizeFor(70), ["chosen: east 70 100%", "reserve: west 30 100%"]);
+    assert.deepEqual(summarizeFor(150), ["chosen: east 100 100%", "reserve: west 10 100%"]);
+  });
+
   test("keeps the shares when it takes a sample", () => {
     const imported = resolve([pods(EAST, 50), pods(WEST, 50)], { failover: wishes({ rules: CANARY }) });
     assert.deepEqual(summarize(imported, 10), ["chosen: east 5 95%, west 5 5%"]);

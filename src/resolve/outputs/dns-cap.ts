@@ -1,0 +1,87 @@
+/** Which pods of a large headless service fit into its DNS answers. The DNS server and the reports both use this file. */
+import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
+import { MAX_ADDRESSES_PER_NAME } from "../../model/limits.ts";
+import type { Endpoint } from "../../model/record.ts";
+import { listDnsTargets, portViewsOf } from "./port-views.ts";
+import { getsTrafficByDns, priorityOf } from "./select-headless.ts";
+import { keepWithinCap } from "./shared-cap.ts";
+
+/** A ready endpoint of a headless service. */
+export interface DnsCandidate extends ImportedEndpoint {
+  readonly cluster: ImportedCluster;
+  /** Position in answers: 0 for the tiers that receive traffic, then the reserves in their order. */
+  readonly priority: number;
+}
+
+export function listCandidates(imported: ImportedService): readonly DnsCandidate[] {
+  return imported.clusters.flatMap((cluster) => {
+    const priorities = {
+      IPv4: priorityOf(imported, cluster, "IPv4"),
+      IPv6: priorityOf(imported, cluster, "IPv6"),
+    };
+    return cluster.endpoints
+      .flatMap((each): ImportedEndpoint[] => [
+        each,
+        ...(each.duplicates ?? []).map((other) => ({ ...other, listed: false })),
+      ])
+      .filter(({ endpoint }) => endpoint.ready)
+      .map((each) => ({ ...each, cluster, priority: priorities[each.endpoint.family] }));
+  });
+}
+
+/** Whether an endpoint has SRV records if they fit. With priorities, even an endpoint without an address record has them. */
+export function isSrvTarget({ listed, srv }: ImportedEndpoint): boolean {
+  return listed || srv !== undefined;
+}
+
+/** Importing clusters keep different pods, so that a pod which one omits gets traffic from the others. */
+export function sampleSeedOf({ importer, service }: ImportedService): string {
+  return `${importer} ${service}`;
+}
+
+/** Keeps at most `maxCount` candidates of each IP family, in their order. */
+export function fitIntoName<T extends DnsCandidate>(
+  imported: ImportedService,
+  candidates: readonly T[],
+  maxCount = MAX_ADDRESSES_PER_NAME,
+): readonly T[] {
+  if (candidates.length <= maxCount) return candidates;
+  // A pod with a host name keeps its place when its address changes, and has the same place in both families.
+  const placeOf = ({ cluster, priority, endpoint }: T) => ({
+    cluster: cluster.cluster,
+    priority,
+    key: endpoint.hostname ?? endpoint.address,
+  });
+  const families = [...Map.groupBy(candidates, ({ endpoint }) => endpoint.family).values()];
+  const kept = new Set(
+    families.flatMap((some) => keepWithinCap(some, maxCount, placeOf, sampleSeedOf(imported))),
+  );
+  return candidates.filter((each) => kept.has(each));
+}
+
+/** The cluster's DNS answers for an attached Service, and has no such cap. */
+export function hasDnsCap({ type, isInClusterDns }: ImportedService): boolean {
+  return type === "Headless" && !isInClusterDns;
+}
+
+/** The endpoints that the address records of a service's name have. */
+export function listAnswered(imported: ImportedService): readonly DnsCandidate[] {
+  return fitIntoName(
+    imported,
+    listCandidates(imported).filter(({ listed }) => listed),
+  );
+}
+
+/**
+ * Finds the endpoints to which the service's name and its SRV names would send clients if they had room.
+ * @param imported unpacked, because the result is compared by reference
+ */
+export function findOmittedByDns(imported: ImportedService): ReadonlySet<Endpoint> {
+  if (!hasDnsCap(imported)) return new Set();
+  const omitted = new Set(listDnsTargets(imported).map(({ endpoint }) => endpoint));
+  const targets = portViewsOf(imported)
+    .flatMap((view) => fitIntoName(view, listCandidates(view).filter(isSrvTarget)))
+    .filter((each) => getsTrafficByDns(each) && each.ports.some(({ name }) => name !== ""));
+  for (const { endpoint } of [...listAnswered(imported), ...targets]) omitted.delete(endpoint);
+  return omitted;
+}
