@@ -90,6 +90,22 @@ describe("XdsServer", () => {
     await until("the target is forgotten", () => xds.server.facts.targets === 0);
   });
 
+  test("keeps sending changes to the other targets of a service when a client leaves", async () => {
+    await using xds = await startServer(cartAt("10.1.0.1"));
+    const targets = [TARGET, "cart.shop:80", "Cart.Shop"];
+    const clients = targets.map((target) => xds.connect().watch([target]));
+    for (const [at, client] of clients.entries()) await receives(client, "10.1.0.1", targets[at]);
+    for (const count of [2, 1]) {
+      clients[count]![Symbol.dispose]();
+      await until("its target is forgotten", () => xds.server.facts.targets === count);
+      assert.ok(xds.server.isRequested(CART));
+      xds.change(cartAt(`10.1.1.${count}`));
+      await receives(clients[count - 1]!, `10.1.1.${count}`, targets[count - 1]);
+    }
+    clients[0]![Symbol.dispose]();
+    await until("no client requests the service", () => !xds.server.isRequested(CART));
+  });
+
   test("sends nothing for an unknown target at first, and later reports why it has no endpoints", async () => {
     await using xds = await startServer(cartAt("10.1.0.1"));
     const unknown = ["orders.shop.svc.clusterset.local:80", "cart.shop.svc.clusterset.local:81", "cart\n:80"];

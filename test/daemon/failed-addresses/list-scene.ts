@@ -40,6 +40,7 @@ export class ListScene implements AsyncDisposable {
   readonly #options: Options;
   readonly #exports = new Map<ClusterId, Map<ServiceName, ServiceExportState>>();
   readonly #unreachableSince = new Map<ClusterId, number>();
+  readonly #left = new Set<ClusterId>();
 
   static async start(options: Options = {}): Promise<ListScene> {
     const scene = new ListScene(options);
@@ -100,6 +101,12 @@ export class ListScene implements AsyncDisposable {
     this.#publish();
   }
 
+  /** The cluster leaves the clusterset, and its pods keep running. */
+  leave(cluster: ClusterId): void {
+    this.#left.add(cluster);
+    this.cutGossip(cluster);
+  }
+
   restoreGossip(cluster: ClusterId): void {
     this.#unreachableSince.delete(cluster);
     this.#publish();
@@ -147,7 +154,8 @@ export class ListScene implements AsyncDisposable {
   #publish(): void {
     const views = Array.from(this.#exports, ([cluster, exports]) => {
       const sinceMs = this.#unreachableSince.get(cluster);
-      if (sinceMs !== undefined) return memberView(cluster, { verdict: "unreachable", sinceMs });
+      if (sinceMs !== undefined)
+        return memberView(cluster, { verdict: this.#left.has(cluster) ? "left" : "unreachable", sinceMs });
       const checkAddresses = [`${PREFIXES.get(cluster)}9.9:${CHECK_PORT}`];
       this.daemon?.gossip.receive(logOf(memberRecord(cluster, { checkAddresses }), [...exports.values()]));
       return memberView(cluster);

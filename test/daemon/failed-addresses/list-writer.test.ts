@@ -66,6 +66,15 @@ test("the leader lists nothing if only gossip is cut", async () => {
   await scene.expectNoWrite();
 });
 
+for (const isFormerPrimary of [false, true])
+  test(`the leader does not list the pods of a ${isFormerPrimary ? "former primary" : "cluster"} that has left`, async () => {
+    await using scene = await ListScene.start({ hasChecks: false });
+    if (isFormerPrimary) promoteNorth(scene);
+    scene.leave(WEST);
+    await scene.expectNoWrite();
+    assert.deepEqual(scene.cluster.reached(CART, "http"), ["10.3.0.1"]);
+  });
+
 test("the leader lists no failure that Freeze ignores", async () => {
   await using scene = await ListScene.start({ hasChecks: false });
   scene.cluster.serve(CART, false);
@@ -241,8 +250,7 @@ test("the failed clusters of a service share a full list in proportion to their 
     Array.from({ length }, (_, at) =>
       makeEndpoint(`10.${network}.${at >> 7}.${at % 128}`, { isNodeDown: true }),
     );
-  scene.export(EAST, [makeEndpoint("10.1.0.1")]);
-  scene.export(NORTH, failed(3, MAX_FAILED_ADDRESSES));
+  scene.export(NORTH, [makeEndpoint("10.3.200.1"), ...failed(3, MAX_FAILED_ADDRESSES)]);
   scene.export(WEST, failed(2, MAX_FAILED_ADDRESSES / 4));
   await scene.pass(5);
   const count = (prefix: string) => scene.listed.filter((address) => address.startsWith(prefix)).length;

@@ -521,6 +521,30 @@ test("an import has a limit of attached Services, and a restart admits the same 
   assert.deepEqual([addedTo(world, "name-0").length, addedTo(world, "a-late-one").length], [0, 2]);
 });
 
+test("each free place of an import goes to the attached Service that has waited longest and still exists", async () => {
+  await using world = await importing();
+  for (let at = 0; at < MAX_ATTACHED_PER_IMPORT; at += 1)
+    putService(world, `name-${at}`, { [ATTACH]: "cart" });
+  const late = ["first", "deleted", "second", "third"];
+  for (const name of late) putService(world, name, { [ATTACH]: "cart" });
+  await world.settle();
+  for (const [removed, counts] of [
+    ["deleted", [0, 0, 0, 0]],
+    ["name-0", [2, 0, 0, 0]],
+    ["name-1", [2, 0, 2, 0]],
+    ["first", [0, 0, 2, 2]],
+  ] as const) {
+    world.api.remove("services", `shop/${removed}`);
+    await world.settle();
+    assert.deepEqual(
+      late.map((name) => addedTo(world, name).length),
+      counts,
+      `without ${removed}`,
+    );
+  }
+  assert.deepEqual(problemsOf(world), []);
+});
+
 test("a replica that is not the leader reports on attached Services, and writes nothing", async () => {
   await using world = await importing();
   world.isLeader = false;

@@ -85,6 +85,22 @@ electionTest("takes the Lease back from a successor that has died", async (scene
   assert.deepEqual(scene.changes, ["a true", "a false", "a true"]);
 });
 
+const MARK = { "causeway.dev/no-peers": "a_process1" };
+
+for (const [name, hasPeers, annotations] of [
+  ["it has reached a peer again since its mark", true, { ...MARK, "causeway.dev/successor": "b_1" }],
+  ["the offer follows no mark of its own", false, { "causeway.dev/successor": "b_1" }],
+  ["the offer names no pod", false, { ...MARK, "causeway.dev/successor": "nonsense" }],
+] as const)
+  electionTest(`keeps the Lease, and removes the offer of a successor, if ${name}`, async (scene) => {
+    const a = await start(scene, "a");
+    a.contacts.hasPeers = hasPeers;
+    annotate(scene, annotations);
+    await scene.advance(5_000);
+    assert.deepEqual(scene.changes, ["a true"]);
+    assert.deepEqual(fields(fields(scene.api.get(LEASES, KEY)?.metadata).annotations), hasPeers ? {} : MARK);
+  });
+
 electionTest("ignores the mark of a former leader, which an older version has copied", async (scene) => {
   const [a, b] = [await start(scene, "a"), await start(scene, "b")];
   a.client.isDisconnected = true;
