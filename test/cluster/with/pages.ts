@@ -29,9 +29,9 @@ export function step(name: string, perform: (t: TestContext) => Promise<void>): 
   });
 }
 
-/** Repeats assertions until they pass. */
+/** Repeats a check until it neither throws nor returns `false`. */
 export async function untilPasses(what: string, check: () => Promise<unknown>): Promise<void> {
-  await waitFor(what, () => check().then(() => true), { ...WAIT, timeoutMs: 120_000 });
+  await waitFor(what, async () => (await check()) !== false, { ...WAIT, timeoutMs: 120_000 });
 }
 
 export async function statusOf(shell: Shell, cluster: TestCluster): Promise<Required<StatusReport>> {

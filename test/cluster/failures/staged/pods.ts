@@ -33,13 +33,9 @@ export function withoutTimeWait(script: string): object {
   return { containers: [{ name: HELLO, image: HELLO, command }] };
 }
 
-/** Waits until `check` no longer throws. The limit only ends a test that hangs. */
+/** Waits until `check` neither throws nor returns `false`. The limit only ends a test that hangs. */
 export async function until(what: string, check: () => unknown, timeoutMs = 120_000): Promise<void> {
-  const passes = async () => {
-    await check();
-    return true;
-  };
-  await waitFor(what, passes, { timeoutMs });
+  await waitFor(what, async () => (await check()) !== false, { timeoutMs });
 }
 
 /** Waits until a pod accepts a connection from its node at port 42. */
