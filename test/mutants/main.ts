@@ -8,7 +8,7 @@ import { failureText, NEAREST_TESTS, type OnNoticed, runAllTests, runNearestTest
 
 const USAGE = `Usage: npm run test:mutants -- [OPTION]... [ID]...
 
-Plants small random faults in a copy of the code on which traffic depends, and lists those that no test notices.
+Plants small random faults in a copy of the code that decides traffic or holds state, and lists those that no test notices.
 With ids, it repeats these mutants.
 
   --count COUNT    number of mutants (default 100)

@@ -7,6 +7,17 @@ import type { Failure, ProjectCopy, Selection } from "./project-copy.ts";
 /** The code that is mutated, with the quick tests that notice most of its mutants. */
 export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/cli/install/*.ts": ["cli/install/!(install|install-plan)", "cli/install/install{-plan,}"],
+  // A fault in `process-tree.ts` could end other processes, or delete another folder.
+  "src/cli/transport/!(process-tree).ts": ["cli/transport/*", "cli/{kubectl,common/daemon-client}"],
+  "src/daemon/*.ts": ["daemon/!(long-returns|quiet-days|idle-gc)"],
+  "src/daemon/facts/*.ts": ["daemon/facts/*"],
+  "src/daemon/failed-addresses/*.ts": ["daemon/failed-addresses/*"],
+  "src/daemon/history/*.ts": ["daemon/history/*"],
+  "src/daemon/logging/*.ts": ["daemon/logging/*"],
+  "src/daemon/pipeline/*.ts": [
+    "daemon/pipeline/!(large-cluster)",
+    "sim/failover/half-failures/{takeover,restarts}",
+  ],
   "src/gossip/membership/*.ts": [
     "gossip/membership/*",
     "gossip/{relays,connections}/*",
@@ -17,11 +28,22 @@ export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
     "health/{false-evidence,gentle,overload,two-faults}",
     "health/{failures,stored-findings}",
   ],
+  "src/history/*.ts": ["history/*", "daemon/history/history-store"],
+  "src/kubernetes/attached-service/*.ts": ["kubernetes/attached-service/*"],
+  "src/kubernetes/clusterset-member/*.ts": ["kubernetes/clusterset-member/*"],
   "src/kubernetes/endpoint-slice/*.ts": [
     "kubernetes/endpoint-slice/!(endpoint-moves)",
     "kubernetes/restore/restore-records",
     "kubernetes/service-import/{copies-and-pruning,failed-writes,foreign-objects,repairs,restarts,slice-check}",
   ],
+  "src/kubernetes/failover-policy/*.ts": ["kubernetes/failover-policy/*"],
+  "src/kubernetes/leader-election/*.ts": ["kubernetes/leader-election/*"],
+  "src/kubernetes/service-entry/*.ts": ["kubernetes/service-entry/*"],
+  "src/kubernetes/service-export/*.ts": [
+    "kubernetes/service-export/*",
+    "sim/failover/half-failures/takeover",
+  ],
+  "src/kubernetes/service-import/*.ts": ["kubernetes/service-import/!(bulk-import)"],
   "src/resolve/attach/*.ts": [
     "resolve/attach/*",
     "resolve/duplicate-endpoints",
@@ -36,12 +58,14 @@ export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
   ],
   "src/resolve/terms/*.ts": ["resolve/terms/*", "resolve/selection/primary"],
   "src/trust/*.ts": ["trust/!(identity)", "trust/identity"],
+  "src/xds/*.ts": ["xds/!(server)", "xds/server"],
 };
 /** The folders of `npm test` that use this code, the quickest first. */
 const FOLDERS = [
   "trust",
   "resolve",
   "problems",
+  "history",
   "gossip",
   "grpc",
   "daemon",
