@@ -15,7 +15,7 @@ import {
   lacksPermission,
   messageIn,
 } from "./api-error.ts";
-import { KINDS, type Kind, kindOfObject, type ObjectOf } from "./kinds.ts";
+import { KINDS, type Kind, kindOfObject, type ObjectOf, versionsOf } from "./kinds.ts";
 import type { KubeObject } from "./object-types.ts";
 
 /** The user's kubectl (`Kubectl.api`). In a pod it is the daemon's client (`connectInPod`), because the image has no kubectl. */
@@ -64,6 +64,7 @@ export const AS_TABLE = "application/json;as=Table;g=meta.k8s.io;v=v1";
 /** Flux removes the fields of every manager whose name begins with `kubectl`, such as a drain. So the commands write under this name. */
 export const FIELD_MANAGER = "causeway-cli";
 
+const WRITE_QUERY = { fieldManager: FIELD_MANAGER };
 const PAGE_SIZE = 500;
 const VERBS = { GET: "read", POST: "create", PUT: "update", PATCH: "change", DELETE: "delete" } as const;
 
@@ -108,7 +109,10 @@ export class ObjectApi implements AsyncDisposable {
     return this.#sendToObject<KubeObject>("Secret", { name, namespace }, request).catch(ignoreNotFound);
   }
 
-  /** @returns undefined if the Secret does not exist */
+  /**
+   * Requests no metadata, because the annotation of `kubectl apply` has a copy of the keys.
+   * @returns undefined if the Secret does not exist
+   */
   async getSecretType(name: string, namespace: string): Promise<string | undefined> {
     const request = { method: "GET", accept: AS_TABLE, query: { includeObject: "None" } } as const;
     const table = await this.#sendToObject("Secret", { name, namespace }, request).catch(ignoreNotFound);
@@ -163,12 +167,23 @@ export class ObjectApi implements AsyncDisposable {
     });
   }
 
-  /** Lists the rows that `kubectl get` prints, each with the name first. They are much smaller than the objects. */
+  /**
+   * Lists the rows that `kubectl get` prints, each with the name first. They are much smaller than the objects. The response must
+   * include their metadata: a gateway that filters lists by name, such as Teleport, drops each row without it.
+   */
   listRows(kind: Kind, namespace?: string): Promise<readonly (readonly string[])[]> {
-    const request = { method: "GET", accept: AS_TABLE, query: { includeObject: "None" } } as const;
-    return inServedVersion(kind, namespace, async (path) =>
-      rowsOf(await this.#send(listAction(kind, namespace), { ...request, path })),
-    );
+    return inServedVersion(kind, namespace, async (path) => {
+      const rows: (readonly string[])[] = [];
+      let token = "";
+      do {
+        const query = { limit: String(PAGE_SIZE), ...(token && { continue: token }) };
+        const request = { method: "GET", path, accept: AS_TABLE, query } as const;
+        const table = await this.#send(listAction(kind, namespace), request);
+        rows.push(...rowsOf(table));
+        token = text(fields(fields(table).metadata).continue);
+      } while (token !== "");
+      return rows;
+    });
   }
 
   /** Whether the server has the kind in its preferred version. Unlike a list, this needs no permission. */
@@ -202,13 +217,23 @@ export class ObjectApi implements AsyncDisposable {
   async create(body: KubeObject): Promise<void> {
     const kind = kindOfObject(body);
     const path = collectionPath(KINDS[kind], body.apiVersion.split("/").at(-1)!, body.metadata.namespace);
-    await this.#send(objectAction("POST", kind, body.metadata), { method: "POST", path, body });
+    await this.#send(objectAction("POST", kind, body.metadata), {
+      method: "POST",
+      path,
+      query: WRITE_QUERY,
+      body,
+    });
   }
 
   /** Creates the object if it has no `resourceVersion`. Otherwise updates it, and fails if that version is outdated. */
   async save(body: KubeObject): Promise<void> {
     if (body.metadata.resourceVersion === undefined) await this.create(body);
-    else await this.#sendToObject(kindOfObject(body), body.metadata, { method: "PUT", body });
+    else
+      await this.#sendToObject(kindOfObject(body), body.metadata, {
+        method: "PUT",
+        query: WRITE_QUERY,
+        body,
+      });
   }
 
   /** Applies a JSON merge patch (RFC 7386), in which null removes a field. A missing object is an error. */
@@ -307,15 +332,14 @@ export class ObjectApi implements AsyncDisposable {
   }
 }
 
-/** Tries the versions of a kind in their order, while the server responds with status 404. */
+/** Tries the groups and versions of a kind in their order, while the server responds with status 404. */
 async function inServedVersion<T>(
   kind: Kind,
   namespace: string | undefined,
   send: (collection: string, apiVersion: string) => Promise<T>,
 ): Promise<T> {
-  const resource = KINDS[kind];
   let notFound: unknown;
-  for (const version of resource.versions) {
+  for (const [resource, version] of versionsOf(kind)) {
     try {
       return await send(collectionPath(resource, version, namespace), apiVersionOf(resource, version));
     } catch (error) {
@@ -327,7 +351,7 @@ async function inServedVersion<T>(
 }
 
 function patchRequest(contentType: string, body: object): Omit<ApiRequest, "path"> {
-  return { method: "PATCH", query: { fieldManager: FIELD_MANAGER }, contentType, body };
+  return { method: "PATCH", query: WRITE_QUERY, contentType, body };
 }
 
 function objectAction(method: ApiRequest["method"], kind: Kind, { name, namespace }: ObjectName): string {

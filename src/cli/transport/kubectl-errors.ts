@@ -11,6 +11,23 @@ const STATUS_BY_REASON: ReadonlyMap<string, number> = new Map([
   ["Invalid", 422],
 ]);
 
+/**
+ * Go's HTTP/2 client reports this if the server has not processed a request, as after a GOAWAY, and the body cannot be sent again.
+ * @see https://www.rfc-editor.org/rfc/rfc9113#section-8.7
+ */
+const NOT_PROCESSED = "http2: Transport: cannot retry err";
+const CONNECTION_CUT = /connection reset|broken pipe|\bEOF\b|GOAWAY|stream error/;
+
+/** Whether the server has certainly not carried out a failed request, so that it can be repeated even if it is a creation. */
+export function wasNotProcessed(error: unknown): boolean {
+  return error instanceof ApiError && error.message.includes(NOT_PROCESSED);
+}
+
+/** Whether the server was reached, and has then closed the connection or the stream. */
+export function wasConnectionCut(error: unknown): boolean {
+  return error instanceof ApiError && CONNECTION_CUT.test(error.message);
+}
+
 /** @param command how the message names the call */
 export function kubectlError(command: string, stderr: string, context?: string): ApiError {
   if (stderr.includes("You must be logged in") || ANONYMOUS_USER.test(stderr))

@@ -21,8 +21,13 @@ const LOG_LINES = /^([IWEF]\d{4} |Warning: |Error from server|error: ).*\n?/gm;
 let terminalQueue: Promise<unknown> = Promise.resolve();
 
 export class TimeoutError extends ApiError {
-  constructor(command: string, timeoutMs: number) {
-    super("noAnswer", `${command}: no answer within ${timeoutMs / 1_000} s`);
+  /** @param hasLoggedIn whether the process had finished its login before the time began */
+  constructor(command: string, timeoutMs: number, hasLoggedIn = false) {
+    const causes = hasLoggedIn ? "the server" : "the login or the server";
+    super(
+      "noAnswer",
+      `${command}: no answer within ${timeoutMs / 1_000} s. If ${causes} is slow, raise --request-timeout`,
+    );
   }
 }
 

@@ -4,12 +4,14 @@ import type { ApiRequest } from "../../kubernetes/client/client.ts";
 import { messageOf } from "../../model/errors.ts";
 import { ApiError, isLoginRefused, LOG_IN_AGAIN, messageIn } from "../../setup/api-error.ts";
 import type { Kubectl } from "../kubectl.ts";
-import { proxyError } from "./kubectl-errors.ts";
+import { proxyError, wasNotProcessed } from "./kubectl-errors.ts";
 import { type KubectlProcess, TimeoutError, withTerminal } from "./kubectl-process.ts";
 import { type ProxyResponse, sendToSocket } from "./socket-request.ts";
 
 /** Limits memory: a kubeconfig can have hundreds of contexts. Beyond this number, the least recently used proxy ends. */
 const MAX_PROXIES = 64;
+/** The proxy's default is meant for the same paths, but also matches other objects in a namespace that is called `pods`. */
+const REJECTED_PATHS = "^/api/[^/]+/(namespaces/[^/]+/pods/[^/]+/(exec|attach)|nodes/[^/]+/proxy)";
 
 /** The proxies that accept requests, the least recently used first. */
 const usable = new Set<KubectlProxy>();
@@ -35,7 +37,12 @@ export class KubectlProxy implements Disposable {
     const folder = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-`)).path;
     const socketPath = `${folder}/api`;
     // A server's URL can have a path, for example with Rancher.
-    const args = ["proxy", `--unix-socket=${socketPath}`, "--append-server-path"];
+    const args = [
+      "proxy",
+      `--unix-socket=${socketPath}`,
+      "--append-server-path",
+      `--reject-paths=${REJECTED_PATHS}`,
+    ];
     const { process } = await kubectl.serve(args, /^Starting to serve on (.+)\n/m, { folder });
     parts.use(process);
     // A wrapper may run kubectl in a container, or as another user.
@@ -61,7 +68,7 @@ export class KubectlProxy implements Disposable {
       return await (this.process.readsTerminal && !this.#hasLoggedIn ? withTerminal(exchange) : exchange());
     } catch (error) {
       // This process would keep a dead connection, or a token that the user has since replaced in the kubeconfig.
-      this.retire();
+      if (!wasNotProcessed(error)) this.retire();
       throw error;
     } finally {
       this.#pendingCount -= 1;
@@ -92,7 +99,7 @@ export class KubectlProxy implements Disposable {
     }, timeoutMs);
     const response = await sendToSocket(this.#socketPath, request, timeout.signal).catch((cause: unknown) => {
       throw timeout.signal.aborted
-        ? new TimeoutError("kubectl", timeoutMs)
+        ? new TimeoutError("kubectl", timeoutMs, this.#hasLoggedIn)
         : new ApiError("noAnswer", `kubectl proxy: ${messageOf(cause)}`, { cause });
     });
     process.endPrompt();

@@ -1,11 +1,20 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 
+/** Small images have no `pgrep`. In `/proc/PID/stat`, the program's name in parentheses is followed by the state and the parent's id. */
+const LIST_CHILDREN = `children() {
+  if command -v pgrep > /dev/null; then pgrep -P "$1"; return; fi
+  for file in /proc/[0-9]*/stat; do
+    read -r line < "$file" || continue
+    case "\${line##*) }" in ?" $1 "*) echo "\${line%% *}" ;; esac
+  done
+}`;
+
 /**
  * If kubectl is a wrapper script, the real one is its child. A process group of their own would be simpler to end, but would take
  * the terminal from logins that open `/dev/tty`.
  */
-const KILL_TREE =
-  'stop() { for child in $(pgrep -P "$1"); do stop "$child"; done; kill -9 "$1"; }; stop "$1"';
+const KILL_TREE = `${LIST_CHILDREN}
+stop() { for child in $(children "$1"); do stop "$child"; done; kill -9 "$1"; }; stop "$1"`;
 
 export function killTree(pid: number): void {
   spawnSync("/bin/sh", ["-c", KILL_TREE, "sh", String(pid)], { stdio: "ignore" });

@@ -58,7 +58,8 @@ test("check warns of a data plane that bypasses the agent", async () => {
   for (const [dataPlane, name, sign] of [
     ["cilium", "Cilium"],
     ["ovn-kubernetes", "OVN"],
-    ["kube-proxy", "Calico", "felixconfigurations"],
+    ["kube-proxy", "Calico", "/crd.projectcalico.org/v1/felixconfigurations"],
+    ["kube-proxy", "Calico", "/projectcalico.org/v3/felixconfigurations"],
     ["kube-proxy", "Antrea", "kube-system/daemonsets/antrea-agent"],
     ["kube-proxy", "kube-ovn", "kube-system/daemonsets/kube-ovn-cni"],
   ] as const) {
@@ -67,5 +68,17 @@ test("check warns of a data plane that bypasses the agent", async () => {
     cluster.answer("/daemonsets/causeway-node-agent", READY);
     if (sign) cluster.answer(sign, { spec: { bpfEnabled: true } });
     await check(1, new RegExp(`no effect of the node agent: ${name}.*\n +repair: .* --node-agent off`));
+  }
+});
+
+test("check prefers Calico's variable for eBPF to the FelixConfiguration", async () => {
+  for (const value of ["True", "false"]) {
+    await using cluster = await clusterWith("kube-proxy");
+    cluster.answer("/configmaps/causeway", SETTINGS);
+    cluster.answer("/daemonsets/causeway-node-agent", READY);
+    cluster.answer("/felixconfigurations/", { spec: { bpfEnabled: value === "false" } });
+    const containers = [{ env: [{ name: "FELIX_BPFENABLED", value }] }];
+    cluster.answer("kube-system/daemonsets/calico-node", { spec: { template: { spec: { containers } } } });
+    await (value === "false" ? check(0) : check(1, /no effect of the node agent: Calico with eBPF/));
   }
 });

@@ -9,6 +9,8 @@ export interface FakeCluster extends AsyncDisposable {
   readonly folder: string;
   /** The arguments of each process of kubectl, and then each API request as `requestLine` formats it. */
   calls(): string;
+  /** Only the API requests. */
+  requests(): readonly string[];
   /** Process ids of all port forwardings that were started. */
   tunnels(): readonly number[];
   /** Answers the API requests whose line contains `words`, or matches them. A later rule has precedence. */
@@ -54,11 +56,11 @@ export async function fakeCluster(
     ["/pods labelSelector=app", { items: Object.keys(pods).map(readyPod) }],
     ["/leases/", { spec: { holderIdentity: "leader_1f" } }],
   ];
-  let requests = "";
+  const requests: string[] = [];
   parts.use(
     interceptRequests((request, context) => {
       const line = requestLine(request, context);
-      requests += `${line}\n`;
+      requests.push(line);
       const rule = rules.findLast(([words]) =>
         typeof words === "string" ? line.includes(words) : words.test(line),
       );
@@ -71,7 +73,8 @@ export async function fakeCluster(
     folder,
     answer: (words, reply) => void rules.push([words, reply]),
     setLog,
-    calls: () => read("calls") + requests,
+    calls: () => read("calls") + requests.map((line) => `${line}\n`).join(""),
+    requests: () => requests,
     tunnels: () => read("tunnels").match(/\d+/g)?.map(Number) ?? [],
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };
