@@ -26,23 +26,25 @@ async function main(): Promise<void> {
       process.stdout.write(`${VERSION}\n`);
       break;
     case "check":
-      await check(command.config, command.withFiles);
+      await check(command.config, command.warnings, command.withFiles);
       break;
     case "run":
-      await run(command.config, command.configFile);
+      await run(command.config, command.warnings, command.configFile);
   }
 }
 
 // The daemon's modules are imported dynamically: the help text and the errors of a wrong configuration need none of them.
 
-async function check(config: Config, withFiles: boolean): Promise<void> {
+async function check(config: Config, warnings: readonly string[], withFiles: boolean): Promise<void> {
   const { checkConfig, findConfigWarnings } = await import("./daemon/check-config.ts");
   if (withFiles) await checkConfig(config, await openLog(config));
-  const result = withFiles ? "The configuration is right." : "The settings are right.";
-  process.stdout.write(`${[result, ...findConfigWarnings(config)].join("\n")}\n`);
+  const subject = withFiles ? "The configuration is" : "The settings are";
+  const result =
+    warnings.length === 0 ? `${subject} right.` : `${subject} valid, but may not mean what you intend:`;
+  process.stdout.write(`${[result, ...warnings, ...findConfigWarnings(config)].join("\n")}\n`);
 }
 
-async function run(config: Config, configFile: string): Promise<void> {
+async function run(config: Config, warnings: readonly string[], configFile: string): Promise<void> {
   const configWatch = new ConfigWatch(configFile, config, process.argv.slice(2), process.env);
   const log = await openLog(config);
   process.on("uncaughtException", (error) => {
@@ -50,6 +52,7 @@ async function run(config: Config, configFile: string): Promise<void> {
     process.exit(EXIT_FAILED);
   });
   logNodeWarnings(log);
+  for (const warning of warnings) log.warn({ warning }, "a setting may not mean what was intended");
   const signal = createStopSignal(() => exitAfterTimeout(config, log));
   const { checkConfig, checkLogin } = await import("./daemon/check-config.ts");
   const { runDaemon } = await import("./daemon/daemon.ts");

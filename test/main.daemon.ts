@@ -81,6 +81,28 @@ describe("main", () => {
     assert.deepEqual(await checkOf(), { status: 0, output: "The configuration is right.\n", errorText: "" });
   });
 
+  test("--check-config and the log warn of a blank list in a grant, and the daemon starts", async () => {
+    const grants = "grants: [{clusters: [west], namespaces: }]";
+    const file = await write(
+      "blank.yaml",
+      settings.replace("clusterId: east,", `clusterId: east, ${grants},`),
+    );
+    const { status, output } = await start("--config", file, "--check-config").ended;
+    assert.equal(status, 0);
+    assert.match(output, /^The configuration is valid, but .*\ngrants\[0\]\.namespaces .* write \[\] .*\n$/);
+    const daemon = start("--config", file);
+    await until("the log has the warning", () => daemon.output().includes('"warning":"grants[0].namespaces'));
+    daemon.child.kill("SIGTERM");
+    await daemon.ended;
+  });
+
+  test("--check-config refuses a log file of 7 MB as the kubeconfig", async () => {
+    const log = await write("daemon.log", '{"level":"info","msg":"peer connected: west"}\n'.repeat(150_000));
+    const { status, errorText } = await checkOf("--kubernetes-kubeconfig", log);
+    assert.equal(status, 2);
+    assert.match(errorText, /Cannot read kubeconfig .*daemon\.log: .* at line 2/);
+  });
+
   test("--check-config and the log report settings without effect", async () => {
     const failover = "failover: {default: {mode: ActivePassive, panicPercent: 30}}";
     const file = await write(

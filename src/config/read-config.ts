@@ -5,16 +5,23 @@ import { isJsonObject } from "../text/json.ts";
 import { PlainScalar } from "../text/plain-scalar.ts";
 import { clip } from "../text/printable.ts";
 import { decodeText, unreadable } from "../text/text-file.ts";
-import { type Config, NAMED_SETTINGS, type NamedSetting } from "./config.ts";
+import { type Config, NAMED_SETTINGS, type NamedSetting, settingValue } from "./config.ts";
 import { crossProblems } from "./cross-checks.ts";
 import { keepJoinedIdentity } from "./joined-identity.ts";
+import { blankSettingWarnings, findMisreadings } from "./misreadings.ts";
 import { unwrapSingle } from "./setting-types.ts";
 import { suggestion } from "./suggest.ts";
-import { parseDocument, toPlain, YamlMap } from "./yaml-document.ts";
+import { parseDocument, toPlain, type YamlEntry, YamlMap } from "./yaml-document.ts";
+
+interface Configured {
+  readonly config: Config;
+  /** A sentence for each value in the file that is read differently from how it is written. */
+  readonly warnings: readonly string[];
+}
 
 export type Command =
-  | { readonly kind: "run"; readonly config: Config; readonly configFile: string }
-  | { readonly kind: "check"; readonly config: Config; readonly withFiles: boolean }
+  | (Configured & { readonly kind: "run"; readonly configFile: string })
+  | (Configured & { readonly kind: "check"; readonly withFiles: boolean })
   | { readonly kind: "help" }
   | { readonly kind: "version" };
 
@@ -22,6 +29,12 @@ type Source = "flag" | "variable" | "file";
 interface Given {
   readonly raw: unknown;
   readonly source: Source;
+}
+
+/** What is noteworthy in a file, but no error. */
+class FileNotes {
+  readonly blankGroups = new Set<string>();
+  readonly warnings: string[] = [];
 }
 
 /**
@@ -35,7 +48,8 @@ export function readConfig(argv: readonly string[], environment: NodeJS.ProcessE
   if (flags.has("version")) return { kind: "version" };
   const check = flags.get("check-config")?.at(-1);
   const configFile = flags.get("config")?.at(-1) || environment.CAUSEWAY_CONFIG || "";
-  const file = readFile(configFile, problems);
+  const notes = new FileNotes();
+  const file = readFile(configFile, problems, notes);
   reportUnknownVariables(environment, problems);
   const invalidKeys = new Set<string>();
   const given = givenValues(flags, environment, file ?? new Map());
@@ -45,7 +59,22 @@ export function readConfig(argv: readonly string[], environment: NodeJS.ProcessE
   if (file !== undefined) problems.push(...crossProblems(config, invalidKeys));
   const withFiles = check !== SETTINGS_ONLY;
   if (problems.length > 0) throw invalidConfig([...problems, ...(withFiles ? unreadableFiles(config) : [])]);
-  return check === undefined ? { kind: "run", config, configFile } : { kind: "check", config, withFiles };
+  const result = { config, warnings: listWarnings(notes, given, config) };
+  return check === undefined
+    ? { kind: "run", ...result, configFile }
+    : { kind: "check", ...result, withFiles };
+}
+
+function listWarnings(
+  notes: FileNotes,
+  given: (setting: NamedSetting) => Given | undefined,
+  config: Config,
+): readonly string[] {
+  const ofValues = NAMED_SETTINGS.flatMap((setting) => {
+    const found = given(setting);
+    return found?.source === "file" ? findMisreadings(setting, found.raw, settingValue(config, setting)) : [];
+  });
+  return [...notes.warnings, ...ofValues].slice(0, MAX_FILE_PROBLEMS);
 }
 
 /**
@@ -57,15 +86,18 @@ export function readSettingsFiles(paths: readonly string[]): {
   /** The groups that a file names without any key below them. */
   readonly blankGroups: ReadonlySet<string>;
   readonly problems: readonly string[];
+  readonly warnings: readonly string[];
 } {
   const problems: string[] = [];
-  const blankGroups = new Set<string>();
+  const notes = new FileNotes();
   const values = new Map<string, unknown>();
   for (const path of paths)
-    for (const [key, value] of readFile(path, problems, blankGroups) ?? [])
+    for (const [key, value] of readFile(path, problems, notes) ?? [])
       values.set(key, !Array.isArray(value) && isBlank(value) ? null : mergeValues(values.get(key), value));
-  parseAll(givenValues(new Map(), {}, values), problems, new Set());
-  return { values, blankGroups, problems };
+  const given = givenValues(new Map(), {}, values);
+  const config = parseAll(given, problems, new Set());
+  const warnings = problems.length === 0 ? listWarnings(notes, given, config) : [];
+  return { values, blankGroups: notes.blankGroups, problems, warnings };
 }
 
 /** Merges as Helm does: maps key by key, where null removes a key. Any other later value replaces the earlier one. */
@@ -87,7 +119,7 @@ function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
 export function findFileProblems(text: string, name: string): readonly string[] {
   const problems: string[] = [];
   const invalidKeys = new Set<string>();
-  const values = flatten(parseDocument(text) ?? new YamlMap(), name, problems);
+  const values = flatten(parseDocument(text) ?? new YamlMap(), name, problems, new FileNotes());
   const config = parseAll(givenValues(new Map(), {}, values), problems, invalidKeys);
   return [...problems, ...crossProblems(config, invalidKeys)];
 }
@@ -165,15 +197,15 @@ const MAX_FILE_BYTES = 1_024 * 1_024;
 function readFile(
   path: string,
   problems: string[],
-  blankGroups?: Set<string>,
+  notes: FileNotes,
 ): ReadonlyMap<string, unknown> | undefined {
   if (path === "") {
     problems.push("no configuration: name its file with --config FILE or CAUSEWAY_CONFIG (see --help)");
     return undefined;
   }
   try {
-    const document = parseDocument(decodeText(readFileAtMost(path, MAX_FILE_BYTES)));
-    if (document !== undefined) return flatten(document, path, problems, blankGroups);
+    const document = parseDocument(decodeText(readFileAtMost(path, MAX_FILE_BYTES)), notes.warnings);
+    if (document !== undefined) return flatten(document, path, problems, notes);
     problems.push(`config file ${quote(path)} is empty`);
     return undefined;
   } catch (cause) {
@@ -192,18 +224,30 @@ function flatten(
   document: YamlMap,
   path: string,
   problems: string[],
-  blankGroups?: Set<string>,
+  notes: FileNotes,
 ): ReadonlyMap<string, unknown> {
   const found = new Map<string, unknown>();
+  const lines = new Map<string, number>();
+  const add = (key: string, { value, line, isOmitted }: YamlEntry): void => {
+    if (isOmitted) notes.warnings.push(...blankSettingWarnings(key));
+    // A key can be written both nested and with dots.
+    if (lines.has(key) && (found.get(key) ?? null) !== null)
+      notes.warnings.push(
+        `${key} is set twice, so line ${lines.get(key)} is ignored: keep only one of lines ${lines.get(key)} and ${line}`,
+      );
+    lines.set(key, line);
+    found.set(key, toPlain(value));
+  };
   const walk = (node: YamlMap, prefix: string): void => {
-    for (const [name, { value, line, isOmitted }] of node.entries) {
+    for (const [name, entry] of node.entries) {
+      const { value, line, isOmitted } = entry;
       if (problems.length >= MAX_FILE_PROBLEMS) return;
       const key = prefix + name;
       const keysBelow = KEYS.filter((each) => each.startsWith(`${key}.`));
       const isGroup = keysBelow.length > 0;
       // A group whose keys are all commented out must not reset the installed settings.
-      if (isGroup && isOmitted) blankGroups?.add(key);
-      else if (NAMED_SETTINGS.some((setting) => setting.key === key)) found.set(key, toPlain(value));
+      if (isGroup && isOmitted) notes.blankGroups.add(key);
+      else if (NAMED_SETTINGS.some((setting) => setting.key === key)) add(key, entry);
       else if (isGroup && value instanceof YamlMap) walk(value, `${key}.`);
       else if (isGroup && value === null)
         for (const each of keysBelow) found.set(each, found.get(each) ?? null);

@@ -15,7 +15,7 @@ import { pasteAdvice } from "../text/paste-errors.ts";
 import { PlainScalar } from "../text/plain-scalar.ts";
 import { quoteValue } from "../text/printable.ts";
 
-interface YamlEntry {
+export interface YamlEntry {
   readonly value: unknown;
   readonly line: number;
   /** Whether nothing follows the key. The value is then null, as for a written `null` or `~`. */
@@ -34,13 +34,17 @@ export class YamlMap {
 
 /** Maximum number of values after aliases are expanded. Otherwise a short file could fill the memory ("billion laughs"). */
 const MAX_VALUES = 100_000;
+/** The same limit for the length of all keys and texts. It is enough for that many names of 63 characters. */
+const MAX_CHARACTERS = 8_000_000;
 const MAX_DEPTH = 64;
+const MAX_WARNINGS = 10;
 
 /**
  * Parses a configuration file. Numbers and booleans keep their text: see {@link PlainScalar}.
+ * @param warnings receives a sentence for each text that is read as a tag
  * @throws Error with the line and a way to correct it
  */
-export function parseDocument(text: string): YamlMap | undefined {
+export function parseDocument(text: string, warnings: string[] = []): YamlMap | undefined {
   const lines = new LineCounter();
   // The library's own search for repeated keys takes quadratic time, so Converter does it.
   const parsed = parseAllDocuments(text, {
@@ -56,6 +60,11 @@ export function parseDocument(text: string): YamlMap | undefined {
   if (document === undefined) return undefined;
   if (second !== undefined)
     throw new Error(`it has several documents, the second from line ${lineOf(second.contents, lines)}`);
+  const tags = document.warnings.filter(({ code }) => code === "TAG_RESOLVE_FAILED").slice(0, MAX_WARNINGS);
+  for (const { pos } of tags)
+    warnings.push(
+      `${quoteValue(text.slice(...pos))} in line ${lines.linePos(pos[0]).line} is ignored, because YAML reads it as a tag: remove it, or put the text in quotes`,
+    );
   const value = new Converter(text, lines).convert(document.contents, 0);
   if (value instanceof YamlMap) return value;
   throw new Error('its top level must be a map of keys, like "region: eu" (with a space after the colon)');
@@ -74,6 +83,7 @@ function isEmpty(node: Node | null): boolean {
 interface Anchor {
   readonly value: unknown;
   readonly valueCount: number;
+  readonly characterCount: number;
 }
 
 class Converter {
@@ -81,6 +91,7 @@ class Converter {
   readonly #lines: LineCounter;
   readonly #anchors = new Map<string, Anchor>();
   #valueCount = 0;
+  #characterCount = 0;
 
   constructor(text: string, lines: LineCounter) {
     this.#text = text;
@@ -89,12 +100,15 @@ class Converter {
 
   convert(node: unknown, depth: number): unknown {
     if (depth > MAX_DEPTH) throw new Error(`it is nested more than ${MAX_DEPTH} levels deep`);
-    const before = this.#valueCount;
-    this.#count(1);
+    const [valuesBefore, charactersBefore] = [this.#valueCount, this.#characterCount];
+    this.#count(1, isScalar(node) ? (node.source?.length ?? 0) : 0);
     if (isAlias(node)) return this.#resolve(node);
     const value = this.#valueOf(node, depth);
     const name = isScalar(node) || isMap(node) || isSeq(node) ? node.anchor : undefined;
-    if (name !== undefined) this.#anchors.set(name, { value, valueCount: this.#valueCount - before });
+    if (name !== undefined) {
+      const valueCount = this.#valueCount - valuesBefore;
+      this.#anchors.set(name, { value, valueCount, characterCount: this.#characterCount - charactersBefore });
+    }
     return value;
   }
 
@@ -114,6 +128,7 @@ class Converter {
       if (isScalar(key) && key.type === "PLAIN" && key.source === "<<") merged.push(converted);
       else if (isScalar(key)) {
         const name = key.source ?? String(key.value);
+        this.#count(0, name.length);
         if (map.entries.has(name)) throw this.#error(key, "this key occurs twice");
         const isOmitted = converted === null && (value === null || (isScalar(value) && value.source === ""));
         map.entries.set(name, { value: converted, line: lineOf(key, this.#lines), isOmitted });
@@ -134,7 +149,7 @@ class Converter {
         node,
         `no anchor &${name} stands before *${name}; put a text that begins with * in quotes`,
       );
-    this.#count(anchor.valueCount);
+    this.#count(anchor.valueCount, anchor.characterCount);
     return anchor.value;
   }
 
@@ -142,8 +157,11 @@ class Converter {
     return new Error(atLine(lineOf(node, this.#lines), this.#text, problem));
   }
 
-  #count(valueCount: number): void {
+  #count(valueCount: number, characterCount: number): void {
     this.#valueCount += valueCount;
+    this.#characterCount += characterCount;
+    if (this.#characterCount > MAX_CHARACTERS)
+      throw new Error(`with its aliases, it has more than ${MAX_CHARACTERS} characters`);
     if (this.#valueCount > MAX_VALUES) throw new Error(`it has more than ${MAX_VALUES} values`);
   }
 }

@@ -1,9 +1,8 @@
-import { statSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
-import { type Config, NAMED_SETTINGS } from "../config/config.ts";
+import { type Config, NAMED_SETTINGS, settingValue } from "../config/config.ts";
 import { readConfig } from "../config/read-config.ts";
 import { DaemonError } from "../model/errors.ts";
-import { fields } from "../text/json.ts";
+import { fileVersion } from "../runtime/read-file.ts";
 
 /** How the configuration file differs from the settings in use. */
 export type ConfigChange =
@@ -25,12 +24,12 @@ export class ConfigWatch {
     this.#config = config;
     this.#argv = argv;
     this.#environment = environment;
-    this.#version = versionOf(file);
+    this.#version = fileVersion(file);
   }
 
   /** Parses the file only if it was written since the last call. */
   findChange(): ConfigChange | undefined {
-    const version = versionOf(this.file);
+    const version = fileVersion(this.file);
     if (version === undefined) return undefined;
     if (version !== this.#version) this.#change = this.#compare();
     this.#version = version;
@@ -42,7 +41,7 @@ export class ConfigWatch {
       const command = readConfig(this.#argv, this.#environment);
       if (command.kind !== "run") throw new Error("bug: the arguments no longer start the daemon");
       const keys = NAMED_SETTINGS.filter(
-        ({ path }) => !isDeepStrictEqual(valueAt(command.config, path), valueAt(this.#config, path)),
+        (each) => !isDeepStrictEqual(settingValue(command.config, each), settingValue(this.#config, each)),
       ).map(({ key }) => key);
       return keys.length === 0 ? undefined : { kind: "changed", keys };
     } catch (error) {
@@ -50,18 +49,4 @@ export class ConfigWatch {
       throw error;
     }
   }
-}
-
-/** @returns undefined if there is no regular file: a pipe cannot be read a second time */
-function versionOf(file: string): string | undefined {
-  try {
-    const stats = statSync(file, { bigint: true });
-    return stats.isFile() ? `${stats.ino} ${stats.size} ${stats.mtimeNs}` : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-function valueAt(config: Config, path: readonly string[]): unknown {
-  return path.reduce<unknown>((parent, key) => fields(parent)[key], config);
 }

@@ -1,4 +1,4 @@
-import { closeSync, openSync, readSync } from "node:fs";
+import { closeSync, openSync, readSync, statSync } from "node:fs";
 
 /**
  * Reads a file, a pipe or a device, and stops at the limit: the size of a pipe or a device is not known in advance.
@@ -17,5 +17,18 @@ export function readFileAtMost(file: string | number, maxBytes: number): Buffer 
     throw new Error(`it is larger than ${maxBytes / 1_024} KiB`);
   } finally {
     if (descriptor !== file) closeSync(descriptor);
+  }
+}
+
+/**
+ * Returns a text that changes when a file is written or replaced.
+ * @returns undefined if there is no regular file: a pipe cannot be read a second time
+ */
+export function fileVersion(file: string): string | undefined {
+  try {
+    const stats = statSync(file, { bigint: true });
+    return stats.isFile() ? `${stats.ino} ${stats.size} ${stats.mtimeNs}` : undefined;
+  } catch {
+    return undefined;
   }
 }

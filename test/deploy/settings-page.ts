@@ -26,6 +26,12 @@ tls:
 
 A *listen address* is \`host:port\`, \`[v6]:port\`, or \`:port\` for every address. Ports are from 1 to 65535; a listen address may also have port 0.
 A *range* is written like \`10.0.0.0/8\` or \`fd00::/8\`. Commas separate the values of a *list*. Numbers are integers, except for \`tracing.sample\`.
+
+A key without a value means the default, and not an empty list. If you comment out the last of a grant's \`namespaces\`, write \`namespaces: []\`. The daemon's log, \`--check-config\` and \`install --config\` warn of such a key, of a key that is set twice, and of a text that YAML changes:
+
+\`\`\`text
+grants[0].namespaces has no value, so the default applies: write [] if it should be empty, or remove the key
+\`\`\`
 `;
 
 /** Error messages spell out these forms for each setting. The page defines them once, in its introduction, and keys name their unit. */

@@ -24,9 +24,10 @@ const REFUSED_KEYS: ReadonlyMap<string, string> = new Map([
 export function readSettings(paths: readonly string[]): {
   readonly settings: Settings;
   readonly blankGroups: ReadonlySet<string>;
+  readonly warnings: readonly string[];
 } {
   if (paths.includes("")) throw usageError("--config must name a file");
-  const { values, blankGroups, problems } = readSettingsFiles(paths);
+  const { values, blankGroups, problems, warnings } = readSettingsFiles(paths);
   const refused = [...REFUSED_KEYS].flatMap(([key, why]) =>
     (values.get(key) ?? null) !== null ? `${key} is not allowed: ${why}` : [],
   );
@@ -37,7 +38,7 @@ export function readSettings(paths: readonly string[]): {
       : [...problems, ...refused],
   );
   // `dns: null` must not reset a key that no file could set again.
-  return { settings: new Map([...values].filter(([key]) => !REFUSED_KEYS.has(key))), blankGroups };
+  return { settings: new Map([...values].filter(([key]) => !REFUSED_KEYS.has(key))), blankGroups, warnings };
 }
 
 /**
