@@ -2,9 +2,9 @@ import { readFileSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { homedir } from "node:os";
 import { delimiter, dirname, join, resolve } from "node:path";
-import { parseAllDocuments } from "yaml";
+import { type Document, parseAllDocuments } from "yaml";
 import { DaemonError, messageOf } from "../../model/errors.ts";
-import { readFileAtMost } from "../../runtime/read-file.ts";
+import { fileVersion, readFileAtMost } from "../../runtime/read-file.ts";
 import { findPasteError } from "../../text/paste-errors.ts";
 import { decodeText } from "../../text/text-file.ts";
 import { type Cluster, Entry, readCluster, readContext, readUser, type User } from "./kubeconfig-entries.ts";
@@ -15,10 +15,14 @@ export interface Account {
   readonly cluster: Cluster;
   readonly user: User;
   readonly proxy?: URL;
+  /** The name of the context; absent for a service account. */
+  readonly context?: string;
   /** Set if the context names a user that does not exist. As with kubectl, requests are then anonymous. */
   readonly missingUserProblem?: string;
   /** File names, for error messages. */
   readonly source: string;
+  /** Returns the account again if its kubeconfig has changed since the last call, and is valid for the same server. */
+  readonly readIfChanged?: () => Account | undefined;
 }
 
 export interface FindAccountOptions {
@@ -40,9 +44,9 @@ const SERVICE_ACCOUNT_DIRECTORY = "/var/run/secrets/kubernetes.io/serviceaccount
  */
 export function findAccount(options: FindAccountOptions): Account {
   const { environment } = options;
-  if (options.kubeconfig) return fromFiles([options.kubeconfig], options);
+  if (options.kubeconfig) return followFiles([options.kubeconfig], options);
   if (environment.KUBERNETES_SERVICE_HOST && !options.context) return inCluster(options);
-  return fromFiles(kubeconfigFiles(environment), options);
+  return followFiles(kubeconfigFiles(environment), options);
 }
 
 /** The files that kubectl merges without `--kubeconfig`. */
@@ -111,6 +115,28 @@ interface Kubeconfig {
   readonly currentContext: string | undefined;
 }
 
+/** Reads an account that can be read again, because a rotation replaces the token or certificates in the kubeconfig itself. */
+function followFiles(files: readonly string[], options: FindAccountOptions): Account {
+  const readVersions = () => files.map(fileVersion).join();
+  let versions = readVersions();
+  const account = fromFiles(files, options);
+  const readIfChanged = (): Account | undefined => {
+    const before = versions;
+    versions = readVersions();
+    if (versions === before) return undefined;
+    try {
+      // A change of the current context must not give the daemon another identity.
+      const found = fromFiles(files, { ...options, context: account.context ?? "" });
+      const isUsable = found.cluster.server === account.cluster.server && !found.missingUserProblem;
+      return isUsable ? found : undefined;
+    } catch (error) {
+      if (error instanceof DaemonError) return undefined; // Another process may be writing the file at this moment.
+      throw error;
+    }
+  };
+  return { ...account, readIfChanged };
+}
+
 /** Merges the files as kubectl does: of several entries with the same name, the first one counts. */
 function fromFiles(files: readonly string[], options: FindAccountOptions): Account {
   const source = `kubeconfig ${files.join(delimiter)}`;
@@ -162,7 +188,13 @@ function selectAccount(configs: readonly Kubeconfig[], source: string, options: 
   if (cluster.server === "") throw invalid(`${source}: clusters "${cluster.name}": server is missing`);
   const user = pick(configs, "users", context.user, readUser);
   const proxy = findProxy(cluster, source, options.environment);
-  const account = { cluster, user: user ?? { name: context.user }, source, ...(proxy && { proxy }) };
+  const account = {
+    cluster,
+    user: user ?? { name: context.user },
+    context: name,
+    source,
+    ...(proxy && { proxy }),
+  };
   if (user !== undefined || context.user === "") return account;
   return {
     ...account,
@@ -226,13 +258,23 @@ function unreadable(file: string, cause: unknown): DaemonError {
   return new DaemonError("CONFIG_INVALID", `Cannot read kubeconfig ${file}: ${messageOf(cause)}`, { cause });
 }
 
+/** The parser collects all errors, and a log file has millions. So the start of a long file is checked first. */
+const SAMPLE_LENGTH = 32 * 1_024;
+
 /** Reads YAML as kubectl does: only the first document, and the last value of a duplicate key. */
 function parseFirst(text: string): unknown {
+  // The cut itself causes errors at the end of the sample.
+  if (text.length > SAMPLE_LENGTH) parseUpTo(text.slice(0, SAMPLE_LENGTH), SAMPLE_LENGTH / 2);
+  return parseUpTo(text, Number.POSITIVE_INFINITY)?.toJS();
+}
+
+/** @param end errors after this offset are ignored */
+function parseUpTo(text: string, end: number): Document.Parsed | undefined {
   const [document] = parseAllDocuments(text, { uniqueKeys: false, merge: true });
-  const [error] = document?.errors ?? [];
+  const error = document?.errors.find(({ pos }) => pos[1] < end);
   // Keep only the first line of the message: the others quote the file, which may have secrets.
   if (error !== undefined) throw new Error(error.message.split("\n", 1)[0]?.replace(/:$/, ""));
-  return document?.toJS();
+  return document;
 }
 
 /** Returns the entries of one list by name. If several entries have the same name, the first one counts. */

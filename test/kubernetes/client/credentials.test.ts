@@ -303,3 +303,36 @@ test("Credentials sends all fields of an impersonation, each value in its own he
     assert.deepEqual(headers["impersonate-extra-reason"], ["x"]);
   }
 });
+
+test("Credentials uses a token that was replaced in the kubeconfig: at once after status 401, or else within a minute", async () => {
+  await using api = await FakeApi.start();
+  api.answer = (exchange) => exchange.json(200, {});
+  const clock = new VirtualClock();
+  const kubeconfig = await api.kubeconfig({ token: "first" });
+  await using client = await connectKubernetes({ kubeconfig, clock, log: silentLog });
+  await client.request(get);
+  await api.kubeconfig({ token: "second" });
+  api.answer = (exchange) => exchange.json(exchange.headers.authorization === "Bearer first" ? 401 : 200, {});
+  assert.equal((await client.request(get)).status, 200);
+  await api.kubeconfig({ token: "the third" });
+  await clock.advance(60_000);
+  await client.request(get);
+  assert.equal(api.requests.at(-1)?.headers.authorization, "Bearer the third");
+});
+
+test("Credentials keeps its token if the kubeconfig becomes invalid, or leads to another server", async () => {
+  await using api = await FakeApi.start();
+  api.answer = (exchange) => exchange.json(200, {});
+  const clock = new VirtualClock();
+  const kubeconfig = await api.kubeconfig({ token: "first" });
+  await using client = await connectKubernetes({ kubeconfig, clock, log: silentLog });
+  for (const change of [
+    () => api.file("kubeconfig", '{"clusters": ['),
+    () => api.kubeconfig({ token: "of another server" }, { server: `${api.url}/other` }),
+  ]) {
+    await change();
+    await clock.advance(60_000);
+    await client.request(get);
+    assert.equal(api.requests.at(-1)?.headers.authorization, "Bearer first");
+  }
+});
