@@ -195,6 +195,11 @@ test("the chart refuses a tag in image.repository, and wrong settings in config"
     [{ config: { log: { level: "verbose" } } }, /config\/log\/level.*debug/],
     [{ config: { gossip: { heartbeatMs: 1 } } }, /config\/gossip\/heartbeatMs.*20/],
     [{ config: { gossip: { heartbeatMs: "fast" } } }, /config\/gossip\/heartbeatMs/],
+    [{ config: { failover: { expireAfterSeconds: "15m" } } }, /config\/failover\/expireAfterSeconds/],
+    [{ config: { "failover.expireAfterSeconds": 1.5 } }, /config\/failover\.expireAfterSeconds/],
+    [{ config: { gossip: { peers: ["a:1", "west.example"] } } }, /config\/gossip\/peers\/1/],
+    [{ config: { gossip: { advertise: "a:1, west.example" } } }, /config\/gossip\/advertise/],
+    [{ config: { dns: { allow: ["office"] } } }, /config\/dns\/allow/],
     [{ config: { grants: [{ clusters: ["west"], namespace: ["shop"] }] } }, /'namespace' not allowed/],
   ];
   for (const [values, message] of cases) await assert.rejects(render(helm, values), message);
@@ -209,6 +214,7 @@ test("config accepts all spellings that the daemon accepts", async () => {
     // Helm reads `off` and `on` without quotes as booleans.
     dns: { forwardingCheck: { mode: false } },
     checks: { path: false, nodes: true },
+    "dns.allow": "10.0.0.0/8 10.1.2.3, fd00::/8",
     failover: { default: {} },
     grants: [{ clusters: ["*"], maxServices: 5 }],
   };

@@ -3,6 +3,13 @@ Gives each empty key its default: Helm deletes such a key, for example `config:`
 calls this first, because Helm defines no order for them. files/defaults.yaml is a link to values.yaml.
 */}}
 {{- define "causeway.applyDefaults" }}
+{{- /* The templates share the root context, and only the first of them still sees the empty keys. */}}
+{{- if not (hasKey . "warnings") }}
+  {{- $_ := set . "warnings" list }}
+  {{- range $key, $value := pick .Values "config" "members" }}
+    {{- include "causeway.findWarnings" (list $ $key $value) }}
+  {{- end }}
+{{- end }}
 {{- include "causeway.dropNulls" .Values }}
 {{- $defaults := .Files.Get "files/defaults.yaml" | fromYaml }}
 {{- /* With --reuse-values, a release from before the node agent has none of its defaults. Its resources are missing, not removed. */}}

@@ -1,4 +1,8 @@
 {{- include "causeway.applyDefaults" . -}}
+{{- /* helm template does not print the notes. */ -}}
+{{ range .warnings -}}
+# WARNING: {{ . }}
+{{ end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
