@@ -255,3 +255,22 @@ test("kubectl delete -f takes what the file names", async () => {
   );
   assert.equal(await kubectl.ok("delete --ignore-not-found -f -", [], { input }), "");
 });
+
+test("a Deployment may have one port under two names, except with server-side apply", async () => {
+  const labels = { app: "ingress" };
+  const ports = ["http", "tohttps"].map((name) => ({ name, containerPort: 80 }));
+  const template = { metadata: { labels }, spec: { containers: [{ name: "nginx", image: "nginx", ports }] } };
+  const input = JSON.stringify({
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    metadata: { namespace: "shop", name: "ingress" },
+    spec: { selector: { matchLabels: labels }, template },
+  });
+  assert.match(await kubectl.fails("apply --server-side -f -", [], { input }), /[dD]uplicate/);
+  await kubectl.ok("apply -f -", [], { input });
+  await kubectl.ok("wait -n shop deployment/ingress --for=jsonpath={.status.readyReplicas}=1 --timeout=50s");
+  assert.equal(
+    await kubectl.ok("get pods -n shop -l app=ingress -o jsonpath={..ports[*].name}"),
+    "http tohttps",
+  );
+});

@@ -104,7 +104,7 @@ export class ObjectWriter {
     scope: WriteScope,
     force: boolean,
   ): { readonly object: KubeObject; readonly created: boolean } {
-    const read = readBody(body, served, context);
+    const read = readBody(body, served, context, true);
     checkKey(read, key, served);
     if (read.metadata.managedFields?.length) throw badRequest("metadata.managedFields must be nil");
     const { namespace, name } = key;

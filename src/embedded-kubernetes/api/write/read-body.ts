@@ -8,6 +8,9 @@ import { isObject } from "../schema/schema.ts";
 import { validateSchema } from "../schema/validate.ts";
 import { FieldErrors } from "../validation/field-errors.ts";
 
+/** Items of these lists may have the same key, such as one port under two names. Only server-side apply refuses that. */
+const MAY_REPEAT = /\.((containers|initContainers)\[\d+\]\.(ports|env)|imagePullSecrets)\[\d+\]$/;
+
 export interface WriteContext {
   readonly manager: string;
   readonly dryRun: boolean;
@@ -28,7 +31,12 @@ const COLLECTIONS = ["labels", "annotations", "finalizers", "ownerReferences"];
  * Reads a request body as an object of a kind: removes unknown fields and checks the types of the others.
  * @throws StatusError BadRequest
  */
-export function readBody(body: JsonObject, served: Served, context: WriteContext): KubeObject {
+export function readBody(
+  body: JsonObject,
+  served: Served,
+  context: WriteContext,
+  isApplied = false,
+): KubeObject {
   const { definition, version } = served;
   const { kind, custom } = definition;
   const apiVersion = apiVersionOf(definition.group, version.name);
@@ -46,7 +54,9 @@ export function readBody(body: JsonObject, served: Served, context: WriteContext
   if (context.fieldValidation === "Warn") for (const problem of problems) context.warn(problem);
   const errors = new FieldErrors();
   validateSchema(value, custom ? { type: "object", properties: COMMON_FIELDS } : version.schema, "", errors);
-  const [wrong] = errors.causes;
+  const wrong = errors.causes.find(
+    ({ reason, field }) => isApplied || reason !== "FieldValueDuplicate" || !MAY_REPEAT.test(field),
+  );
   if (wrong) throw refuse(`${wrong.field}: ${wrong.message}`);
   return withMetadata(value);
 }
