@@ -36,13 +36,19 @@ export interface NextStep {
 
 /** Only `check` knows other contexts, and the tools that manage an installation. So it is the way to all other commands. */
 export function nextStepOf(problem: Problem): NextStep {
-  const [, advice = "See how to repair it"] = helpOf(problem) ?? [];
+  const advice = adviceOf(problem);
   const command = commandOf(problem);
   const isDirect = command?.line.startsWith("causeway ") && !command.contexts && !command.changes;
-  return {
-    advice: advice.replace(/^./, (letter) => letter.toLowerCase()),
-    words: command && isDirect ? wordsOf(command, problem).slice(1) : ["check"],
-  };
+  if (command && isDirect) return { advice, words: wordsOf(command, problem).slice(1) };
+  const { drain } = problem;
+  const hint = drain && `. Ending it needs the context of ${drain.cluster}. To see the command for that, run`;
+  return { advice: advice + (hint ?? ""), words: ["check"] };
+}
+
+/** Continues a sentence that begins with "Next,". */
+export function adviceOf(problem: Problem): string {
+  const [, advice = "See how to repair it"] = helpOf(problem) ?? [];
+  return advice.replace(/^./, (letter) => letter.toLowerCase());
 }
 
 /** @returns undefined if neither the code nor the object of the problem has a command */

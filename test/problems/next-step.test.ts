@@ -69,3 +69,11 @@ test("a stopped former primary has the step of SecondPrimary, and a failed new o
   });
   assert.deepEqual(codes, ["SecondPrimary", "NothingReady"]);
 });
+
+test("nextStepOf offers undrain, or says why the way to it is check", () => {
+  const stepFor = (by: "us" | "export") =>
+    nextStepOf(problemOf("LastResort", "shop/cart", "", { drain: { cluster: WEST, by } }));
+  assert.deepEqual(stepFor("us").words, ["undrain", "west"]);
+  assert.deepEqual(stepFor("export").words, ["check"]);
+  assert.match(stepFor("export").advice, /needs the context of west\. To see the command for that, run$/);
+});

@@ -2,7 +2,7 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import { kindOf, runbookOf } from "../../model/problems.ts";
 import { findRoots } from "../../problems/causes.ts";
 import { causeText } from "../../problems/incident-text.ts";
-import { commandOf, nextStepOf } from "../../problems/next-step.ts";
+import { adviceOf, commandOf } from "../../problems/next-step.ts";
 import {
   CHECK_BOTH,
   DESCRIBE_MEMBER,
@@ -27,7 +27,7 @@ export function problemFindings(
     const peer = peersById.get(problem.drain?.cluster ?? object);
     const command = peer ? commandForPeer(problem, peer, commands) : commandWithoutPeer(problem);
     const cause = rootOf(problem);
-    const advice = [cause === problem ? `Next, ${nextStepOf(problem).advice}.` : causeText(cause)];
+    const advice = [cause === problem ? `Next, ${adviceOf(problem)}.` : causeText(cause)];
     return {
       group: kindOf(code).group,
       code,

@@ -8,6 +8,8 @@ import { type Promotion, parseTermClaim } from "../../../src/model/term.ts";
 import { type Explanation, explain } from "../../../src/resolve/report/explain.ts";
 import { EAST, makeEndpoint, makeState, resolve, WEST } from "../../resolve/builders.ts";
 import { following, promotionOf } from "../../resolve/term-builders.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { addGateway } from "./gateway.ts";
 import { MARKER, Reads, runWith } from "./reads.ts";
 import { twoClusters } from "./two-clusters.ts";
 
@@ -113,4 +115,26 @@ test("promote completes a first promotion if a read fails between its two writes
   const { code, output, writes } = await promote(reads);
   assert.ok(reads.all.includes(failing), reads.all.join("\n"));
   assert.deepEqual([code, writes], [0, SCENARIOS[0]!.writes], output);
+});
+
+test("promote writes each term once behind a gateway that sends GOAWAY", async (t) => {
+  const forced = SCENARIOS.at(-1)!;
+  const promote = await prepare(t, forced);
+  const direct = await promote(new Reads());
+  addGateway(t);
+  assert.deepEqual(await promote(new Reads()), { ...direct, writes: forced.writes });
+});
+
+test("promote does not take a daemon that is starting for one without the export", async (t) => {
+  let synced = false;
+  const cluster = await twoClusters(
+    t,
+    ({ dns }) => ({ dns: { ...dns, synced } }),
+    () => ({ explain: () => undefined }),
+  );
+  const line = "promote shop/cart --to=west --contexts=east,west";
+  await expectCommand(line, 3, /The daemon has not yet read its objects/);
+  synced = true;
+  await expectCommand(line, 3, /west has ServiceExport shop\/cart, but .* repeat the command/);
+  assert.deepEqual(listWrites(cluster.calls()), []);
 });
