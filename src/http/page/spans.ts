@@ -9,6 +9,7 @@ const OUTAGES: ReadonlySet<string> = new Set<ProblemCode>([
   "NothingReady",
   "NoReachableEndpoint",
   "AttachedServiceDown",
+  "ImportWithdrawn",
 ]);
 
 /** An entry about more services gets one bar for all of them. */

@@ -9,6 +9,8 @@ import { type Summary, summarize } from "./summaries.ts";
 
 /** Failures with less time between them are one incident. */
 const CALM_MS = 300_000;
+/** Minimum time that is shown before and after an incident. */
+const MIN_MARGIN_MS = 10_000;
 const MAX = { incidents: 4, headlines: 4, clusterLanes: 12, serviceLanes: 6, rows: 100 } as const;
 const RANGES_MS: ReadonlyMap<string, number> = new Map([
   ["day", DAY_MS],
@@ -148,8 +150,9 @@ function choosePeriod(
     return { range: name, fromMs, toMs: nowMs };
   }
   const { fromMs, toMs } = incident;
-  const marginMs = Math.max((toMs - fromMs) / 4, 10_000);
-  return { range: String(fromMs), fromMs: fromMs - marginMs, toMs: Math.min(toMs + marginMs, nowMs) };
+  const marginMs = Math.max((toMs - fromMs) / 4, MIN_MARGIN_MS);
+  const startMs = Math.max(fromMs - marginMs, Math.min(beganMs, fromMs - MIN_MARGIN_MS));
+  return { range: String(fromMs), fromMs: startMs, toMs: Math.min(toMs + marginMs, nowMs) };
 }
 
 /** The lanes are in the order of their worst summaries. */

@@ -9,8 +9,8 @@ const POLL_MS = 5_000;
 const MAX_TICKS = 7;
 const DAY_SECONDS = 86_400;
 const TICK_STEPS_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 14_400, 43_200];
-/** A span that takes less of the bar has no room for its label. */
-const MIN_LABELLED_PERCENT = 12;
+/** The share of the bar that a span needs to show its length, and its label too. */
+const MIN_PERCENT = { length: 3.5, label: 12 };
 /** A span covers those with the levels before its own. */
 const LAYERS = ["unknown", "info", "warning", "critical"];
 
@@ -138,14 +138,16 @@ function bar(span, above, timeline) {
   const width = percentOf(span.toMs, timeline) - left;
   const covers = above.filter(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs);
   const visibleWidth = Math.min(width, ...covers.map(({ fromMs }) => percentOf(fromMs, timeline) - left));
-  const text = span.level === "unknown" ? span.label : `${span.label} for ${span.length}`;
-  const title = `${text}, ${periodText(span)}`;
+  const isGap = span.level === "unknown";
+  const title = `${span.label}${isGap ? "" : ` for ${span.length}`}, ${periodText(span)}`;
   // The minimum width of a short span must not push it over the end of the bar.
   const style = { left: `min(${left}%, 100% - 4px)`, width: `${width}%` };
   return h(
     "div",
     { class: `span ${span.level}`, role: "img", "aria-label": title, title, style },
-    visibleWidth >= MIN_LABELLED_PERCENT && h("span", null, text),
+    visibleWidth >= MIN_PERCENT.label
+      ? h("span", null, isGap ? span.label : `${span.length}: ${span.label}`)
+      : visibleWidth >= MIN_PERCENT.length && !isGap && h("span", { class: "short" }, span.length),
   );
 }
 
