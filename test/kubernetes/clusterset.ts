@@ -81,16 +81,21 @@ export class Clusterset {
     }
     this.#resolveAll();
     this.kubernetes.begin({
-      store: this.store ?? {
-        publish: (state) => {
+      gate: {
+        waiting: new Map(),
+        publish: (state, nowMs) => {
+          if (this.store) return this.store.publish(state, nowMs);
           if (this.isRefused(state)) throw new DaemonError("RECORD_INVALID", "too long");
           this.published.push(`publish ${state.record.service}`);
           this.setExport(state);
         },
         retract: (service) => {
-          this.published.push(`retract ${service}`);
+          if (this.store) return this.store.retract(service);
+          if (this.states.get(EAST)?.has(service)) this.published.push(`retract ${service}`);
           this.removeExport(EAST, service);
         },
+      },
+      store: this.store ?? {
         publishedVersion: (service) => (this.signed.has(service) ? { epoch: 1n, seq: 1n } : undefined),
         statesOf: (service) => this.#statesOf(service),
         hasLimitChanges: false,

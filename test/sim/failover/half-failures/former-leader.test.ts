@@ -18,7 +18,7 @@ const SERVICES = ["cart", "grown", "deleted", "contested"];
 const LEASE = "causeway-system/causeway-sequencer";
 const REFUSAL = status(403, "Forbidden", "denied by a webhook");
 
-/** The problems of `/status`, and the warnings of `/explain`. */
+/** The problems of `/status` and of `/explain`. */
 function reportOf({ daemon, elector, balancer }: SceneReplica, numberingProblem?: string) {
   const { kubernetes, pipeline } = daemon;
   const started: Started = {
@@ -33,9 +33,7 @@ function reportOf({ daemon, elector, balancer }: SceneReplica, numberingProblem?
   const self = { ...facts.self, sequencer: elector.isLeader, ...(numberingProblem && { numberingProblem }) };
   return {
     problems: findProblems({ ...facts, self }, facts.imports.flatMap(importProblems)),
-    explanations: SERVICES.map(
-      (name) => explainService(started, parseServiceName(`shop/${name}`))?.warnings,
-    ),
+    explanations: SERVICES.map((name) => explainService(started, parseServiceName(`shop/${name}`))?.problems),
   };
 }
 
