@@ -40,9 +40,9 @@ export class Balancer implements KubeClient {
       if (plurals.test(watch.plural) && Number.isFinite(watch.lagMs)) watch.lagMs = lagMs;
   }
 
-  /** Whether an open watch of a matching kind has stalled or lags. */
-  isLate(plurals: RegExp): boolean {
-    return this.#watches.values().some(({ plural, lagMs }) => plurals.test(plural) && lagMs > 0);
+  /** Whether a kind has no open watch that delivers at once. */
+  isLate(plural: string): boolean {
+    return !this.#watches.values().some((watch) => watch.plural === plural && watch.lagMs === 0);
   }
 
   get openWatchCount(): number {

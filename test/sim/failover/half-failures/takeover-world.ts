@@ -217,13 +217,13 @@ export class TakeoverWorld implements AsyncDisposable {
     if (pod < inWest.pod)
       report(
         `returned ${name} from pod ${addressOf(inWest.pod)} to ${address}`,
-        signer.balancer.isLate(/endpointslices/) && (lacksLog || !inWest.isExported),
+        signer.balancer.isLate("endpointslices") && (lacksLog || !inWest.isExported),
       );
     if (isExported !== inWest.isExported) service.pendingToggles -= 1;
     if (service.pendingToggles < 0) {
       report(
         isExported ? `published the deleted export ${name}` : `withdrew the live export ${name}`,
-        signer.balancer.isLate(/serviceexports/) && lacksLog,
+        signer.balancer.isLate("serviceexports") && lacksLog,
       );
       service.pendingToggles = 1; // Its correction.
     }
