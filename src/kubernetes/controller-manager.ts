@@ -12,6 +12,7 @@ import type { LocalLocation } from "./local-cluster/local-location.ts";
 import type { Priority } from "./reconcile/concurrency-limiter.ts";
 import type { ControllerContext } from "./reconcile/controller-context.ts";
 import { ServiceEntryController } from "./service-entry/service-entry-controller.ts";
+import { SidecarCheck } from "./service-entry/sidecar-check.ts";
 import { ExportStatusController } from "./service-export/export-status-controller.ts";
 import { ServiceExportController } from "./service-export/service-export-controller.ts";
 import type { ClusterSetIps } from "./service-import/clusterset-ip-lookup.ts";
@@ -43,6 +44,7 @@ export class ControllerManager implements AsyncDisposable {
   readonly exports: ServiceExportController;
   readonly exportStatus: ExportStatusController;
   readonly imports: ServiceImportController;
+  readonly sidecars: SidecarCheck;
   readonly attached: AttachedServiceController;
   readonly members: ClusterSetMemberController;
   readonly properties: ClusterPropertyController;
@@ -67,6 +69,7 @@ export class ControllerManager implements AsyncDisposable {
     this.policies = new FailoverPolicyController(context, failoverPolicies, retained.members);
     if (serviceEntryZone !== undefined)
       this.serviceEntries = new ServiceEntryController(context, serviceEntryZone);
+    this.sidecars = new SidecarCheck(context, this.serviceEntries);
   }
 
   /** A new leader reconciles everything: the previous one may have stopped in the middle of its work. */

@@ -14,6 +14,7 @@ import {
   EDIT_SETTINGS,
   EXPLAIN,
   grantCommand,
+  NO_COMMAND,
   type StepCommand,
   undrainCommand,
 } from "./step-commands.ts";
@@ -82,7 +83,7 @@ export function wordsOf(
 /** The next step of a code without an object, for `docs` and the manual. */
 export function nextStepText(code: ProblemCode): string {
   const [, advice, command] = PROBLEM_HELP[code];
-  if (command === undefined) return advice;
+  if (command === undefined || command === NO_COMMAND) return advice;
   const flags = { own: "", peer: " --context PEER", both: " --contexts HERE,PEER" }[
     command.contexts ?? "own"
   ];

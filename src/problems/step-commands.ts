@@ -25,6 +25,9 @@ export function repair(line: string): StepCommand {
   return { kind: "repair", line };
 }
 
+/** For information whose right step depends on facts that the daemon cannot know. */
+export const NO_COMMAND = next("");
+
 export const EXPLAIN = next("causeway explain SERVICE");
 export const PEERS = next("causeway peers -o wide");
 export const FIX_DNS = repair("causeway check --fix dns");

@@ -31,7 +31,7 @@ export type CheckFinding = {
   /** The next steps in words, as `status` gives them. */
   readonly advice?: readonly string[];
   readonly runbook?: string;
-} & ({ readonly result: "ok" } | ({ readonly result: Exclude<Health, "ok"> | "info" } & Remedy));
+} & ({ readonly result: "ok" | "info" } | ({ readonly result: Exclude<Health, "ok"> | "info" } & Remedy));
 
 const MAX_FINDINGS_PER_CODE = 5;
 const GROUP_WIDTH = 10;

@@ -8,6 +8,7 @@ import {
   DESCRIBE_MEMBER,
   JOIN,
   LOGS,
+  NO_COMMAND,
   repair,
   type StepCommand,
 } from "../../problems/step-commands.ts";
@@ -28,12 +29,16 @@ export function problemFindings(
     const command = peer ? commandForPeer(problem, peer, commands) : commandWithoutPeer(problem);
     const cause = rootOf(problem);
     const advice = [cause === problem ? `Next, ${adviceOf(problem)}.` : causeText(cause)];
-    return {
+    const finding = {
       group: kindOf(code).group,
       code,
       result: severity,
       object,
       message: `${object}: ${message}`,
+    };
+    if (command === NO_COMMAND) return { ...finding, result: "info" };
+    return {
+      ...finding,
       ...(severity !== "info" && { advice, runbook: runbookOf(code) }),
       ...commands.remedy(command, problem, peer?.cluster ?? self.cluster),
     };

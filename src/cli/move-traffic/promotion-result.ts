@@ -2,6 +2,7 @@
 import { namesText } from "../../problems/incident-text.ts";
 import { waitingPrimaryText } from "../../problems/unwritten-text.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
+import { followingClients } from "../../resolve/report/term-report.ts";
 import type { Health } from "../common/health.ts";
 import { hasContact, type PromotionPlan, type Site } from "./promotion-plan.ts";
 
@@ -27,9 +28,10 @@ export function judgeConfirmation(
 ): Confirmation {
   const to = isCleared ? undefined : holder.id;
   const terms = explanation?.terms;
+  const clients = followingClients(explanation?.sidecarsMayStay);
   if (terms === undefined || terms.term < term) {
     if (isCleared && (terms?.primary ?? terms?.forgotten ?? site.explanation?.terms?.primary) === undefined)
-      return { health: "ok", message: "has no primary: clients use all exports" };
+      return { health: "ok", message: `has no primary: ${clients} use all exports` };
     const peer = explanation?.clusters.find(({ cluster }) => cluster === holder.id);
     if (peer?.verdict === "unreachable")
       return {
@@ -39,7 +41,7 @@ export function judgeConfirmation(
     return pending(`it follows term ${terms?.term ?? 0}`);
   }
   const effect =
-    terms.primary === undefined ? "clients use all exports" : `clients use only ${terms.primary}`;
+    terms.primary === undefined ? `${clients} use all exports` : `${clients} use only ${terms.primary}`;
   if (terms.primary !== to)
     return { health: "critical", message: `another promotion has set term ${terms.term}: ${effect}` };
   if (terms.loss !== undefined) return pending(`its clients cannot use ${to}: see explain`);

@@ -80,6 +80,11 @@ export class ServiceEntryController {
       this.queue.add(service, { priority: priorities?.get(service) ?? "default" });
   }
 
+  /** Whether the kind is missing or forbidden, so that no ServiceEntry is written. */
+  get isUnavailable(): boolean {
+    return this.#entries.state in UNAVAILABLE;
+  }
+
   warnings(): readonly ClusterWarning[] {
     const { meshProxy } = this.#context.local.dataPlane.traits;
     return [...(meshProxy?.conflictsWithServiceEntries ? [AMBIENT_WARNING] : []), ...this.#listUnwritten()];
