@@ -90,6 +90,6 @@ test("the work of applyLimits grows only in proportion to the number of lost pee
   });
   const history = applyLimits({ ...EMPTY, entries }, 2_000);
   assert.deepEqual([history.entries.at(-1), history.dropped.length], [entries.at(-1), 1]);
-  const visits = groupBy.mock.calls.reduce((sum, call) => sum + [...call.arguments[0]!].length, 0);
+  const visits = groupBy.mock.calls.reduce((sum, call) => sum + [...call.arguments[0]].length, 0);
   assert.ok(visits <= 5 * entries.length, `${visits} entries were grouped`);
 });

@@ -36,7 +36,7 @@ test("the timeline of ui shows a power loss while it lasts, and after its end", 
     writeFileSync(power, "");
   }
   await untilText(page, "#banner", "Healthy");
-  await untilText(page, ".headlines li", /Cluster east: unreachable.*for \d+ .*:\d\d to .*:\d\d UTC · ended/);
+  await untilText(page, ".headlines li", /shop\/orders: no working endpoint.*:\d\d to .*:\d\d UTC · ended/);
   await page
     .locator('[data-lane="shop/orders"]')
     .getByRole("img", { name: /no working endpoint.* to / })
