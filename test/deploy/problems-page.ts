@@ -11,7 +11,7 @@ const INTRODUCTION = `# Problem codes
 <!-- Generated from src/model/problems.ts and src/problems/problem-help.ts: npm run generate:problems -->
 
 \`kubectl causeway status\` lists each problem with its code, its object and what to do. The code is also the label \`code\` of the metric \`causeway_problems\`.
-[Troubleshooting](../topics/troubleshooting.md) is organised by the symptoms that clients see.
+[Troubleshooting](../topics/troubleshooting.md) is organised by the symptoms that clients see, and [the glossary](glossary.md) explains terms such as hold, reserve and consent.
 
 Words in capitals are placeholders. \`kubectl causeway check\` prints each command with the real names.
 `;
