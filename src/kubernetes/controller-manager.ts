@@ -7,10 +7,9 @@ import { ClusterSetMemberController } from "./clusterset-member/clusterset-membe
 import type { FollowedTerms } from "./clusterset-member/followed-terms.ts";
 import type { RetainedKinds } from "./crd-removal/retained-kinds.ts";
 import { FailoverPolicyController } from "./failover-policy/failover-policy-controller.ts";
-import type { FailoverPolicyIndex } from "./failover-policy/failover-policy-index.ts";
 import type { LocalLocation } from "./local-cluster/local-location.ts";
-import type { Priority } from "./reconcile/concurrency-limiter.ts";
 import type { ControllerContext } from "./reconcile/controller-context.ts";
+import type { Priority } from "./reconcile/priority.ts";
 import { ServiceEntryController } from "./service-entry/service-entry-controller.ts";
 import { SidecarCheck } from "./service-entry/sidecar-check.ts";
 import { ExportStatusController } from "./service-export/export-status-controller.ts";
@@ -21,7 +20,6 @@ import { ServiceImportController } from "./service-import/service-import-control
 /** Values that are derived from the informers' caches. */
 interface DerivedCaches {
   readonly clusterSetIps: ClusterSetIps;
-  readonly failoverPolicies: FailoverPolicyIndex;
   readonly location: LocalLocation;
   readonly retained: RetainedKinds;
   readonly terms: FollowedTerms;
@@ -55,7 +53,7 @@ export class ControllerManager implements AsyncDisposable {
   /** @param restored what this cluster exported before a restart, read from its own EndpointSlices */
   constructor(
     context: ControllerContext,
-    { clusterSetIps, failoverPolicies, location, retained, terms }: DerivedCaches,
+    { clusterSetIps, location, retained, terms }: DerivedCaches,
     restored: readonly ServiceExportState[],
     { keptProperties = new Map(), serviceEntryZone }: OptionalObjects,
   ) {
@@ -66,7 +64,7 @@ export class ControllerManager implements AsyncDisposable {
     this.attached = new AttachedServiceController(context, retained.members);
     this.members = new ClusterSetMemberController(context, retained.members, terms, location);
     this.properties = new ClusterPropertyController(context, keptProperties);
-    this.policies = new FailoverPolicyController(context, failoverPolicies, retained.members);
+    this.policies = new FailoverPolicyController(context, retained.members);
     if (serviceEntryZone !== undefined)
       this.serviceEntries = new ServiceEntryController(context, serviceEntryZone);
     this.sidecars = new SidecarCheck(context, this.serviceEntries);

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { FailoverPolicy } from "../../model/failover.ts";
-import type { ImportedService } from "../../model/imported-service.ts";
-import { isClusterId, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
+import { byText, isClusterId, nameOf, type ServiceName } from "../../model/names.ts";
 import { selectorText } from "../../model/selector.ts";
 import { type PolicyReport, reportPolicy, type ServiceReport } from "../../resolve/report/policy-status.ts";
 import type { PolicyMember } from "../../resolve/report/policy-warnings.ts";
@@ -11,14 +10,14 @@ import { fields, isSameJson, items, text, textOrNone } from "../../text/json.ts"
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { nextConditions, timestamp, withForeignConditions } from "../objects/conditions.ts";
 import { pruneFields } from "../objects/crd-schema.ts";
-import { FAILOVER_POLICIES, keyOf, objectKey } from "../objects/resources.ts";
+import { FAILOVER_POLICIES, keyOf } from "../objects/resources.ts";
 import type { ClusterSetMemberObject, FailoverPolicyObject } from "../objects/types.ts";
 import { URGENT_WAIT } from "../reconcile/concurrency-limiter.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { DONE, ReconcileOutcome, type ReconcileResult, STALE } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import { readLocation } from "../restore/restored-member.ts";
-import type { FailoverPolicyIndex } from "./failover-policy-index.ts";
+import { MatchedServices } from "./matched-services.ts";
 
 /** Minimum interval between two writes of a status. The status contains traffic shares, which change whenever a pod changes. */
 const REWRITE_MS = 2_000;
@@ -32,18 +31,13 @@ const REPORT_DELAY_MS = 500;
 export class FailoverPolicyController {
   readonly queue: WorkQueue;
   readonly #context: ControllerContext;
-  readonly #policies: FailoverPolicyIndex;
+  readonly #matched = new MatchedServices();
   readonly #members: RetainedObjects<ClusterSetMemberObject>;
   /** The policies whose status waits for urgent writes, and the latest time for each. */
   readonly #waitingUntilMs = new Map<string, number>();
 
-  constructor(
-    context: ControllerContext,
-    policies: FailoverPolicyIndex,
-    members: RetainedObjects<ClusterSetMemberObject>,
-  ) {
+  constructor(context: ControllerContext, members: RetainedObjects<ClusterSetMemberObject>) {
     this.#context = context;
-    this.#policies = policies;
     this.#members = members;
     this.queue = new WorkQueue({
       ...context,
@@ -60,6 +54,7 @@ export class FailoverPolicyController {
       if (!isDeepStrictEqual(next && toPolicyMember(next), previous && toPolicyMember(previous)))
         this.enqueueAll();
     });
+    for (const imported of context.resolver.table.values()) this.#matched.update(imported.service, imported);
     this.enqueueAll();
   }
 
@@ -69,13 +64,11 @@ export class FailoverPolicyController {
   }
 
   servicesResolved(services: Iterable<ServiceName>): void {
-    const changed = new Set(services);
-    for (const namespace of new Set(Array.from(changed, namespaceOf))) {
-      for (const { name, target } of this.#policies.in(namespace)) {
-        if (target.kind === "selector" || changed.has(target.service))
-          this.queue.add(objectKey(namespace, name), { priority: "background", afterMs: REPORT_DELAY_MS });
-      }
-    }
+    const keys = new Set<string>();
+    for (const service of services)
+      for (const key of this.#matched.update(service, this.#context.resolver.table.get(service)))
+        keys.add(key);
+    for (const key of keys) this.queue.add(key, { priority: "background", afterMs: REPORT_DELAY_MS });
   }
 
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
@@ -107,8 +100,11 @@ export class FailoverPolicyController {
     return mustWait;
   }
 
-  #report({ policy, problems }: FailoverPolicyObject): PolicyReport {
-    const services = policy === undefined ? [] : this.#servicesOf(policy);
+  #report({ meta, policy, problems }: FailoverPolicyObject): PolicyReport {
+    const { table } = this.#context.resolver;
+    const services = [...this.#matched.of(keyOf(meta))]
+      .sort(byText)
+      .flatMap((service) => table.get(service) ?? []);
     return reportPolicy({
       policy,
       problems,
@@ -116,15 +112,6 @@ export class FailoverPolicyController {
       members: [...this.#members.values()].flatMap(toPolicyMember),
       self: this.#context.cluster,
     });
-  }
-
-  #servicesOf({ namespace, target }: FailoverPolicy): readonly ImportedService[] {
-    if (target.kind === "selector")
-      return Array.from(this.#context.resolver.table.values()).filter(
-        ({ service }) => namespaceOf(service) === namespace,
-      );
-    const imported = this.#context.resolver.table.get(target.service);
-    return imported === undefined ? [] : [imported];
   }
 }
 

@@ -7,6 +7,8 @@ import {
 } from "../../model/failover.ts";
 import { byText, nameOf, type ServiceName } from "../../model/names.ts";
 import { isSelected, type Labels } from "../../model/selector.ts";
+import { InternTable } from "../../runtime/intern-table.ts";
+import { isSameJson } from "../../text/json.ts";
 
 /** The policy that applies to a service. */
 export interface EffectivePolicy {
@@ -36,7 +38,7 @@ export const ONE_TIER = { index: 0, title: "every cluster" } as const;
 
 interface PolicyInput {
   readonly service: ServiceName;
-  /** Accepted policies of the service's namespace. */
+  /** Accepted policies of the service's namespace. A change of them must create a new list. */
   readonly policies: readonly FailoverPolicy[];
   /** Labels of the ServiceImport. */
   readonly labels: Labels;
@@ -46,17 +48,40 @@ interface PolicyInput {
   readonly fallback: FailoverRules | undefined;
 }
 
+interface Choice {
+  readonly labels: Labels;
+  readonly policy: EffectivePolicy | undefined;
+}
+
+/** More services than a namespace has. */
+const MAX_CHOICES = 20_000;
+/** The last choice for each service among a list of policies. Without it, each changed pod would read all policies of its namespace. */
+const choices = new WeakMap<readonly FailoverPolicy[], InternTable<Choice>>();
+
 export function findEffectivePolicy(input: PolicyInput): EffectivePolicy {
-  const [policy, ...others] = input.policies.filter((each) => isFor(each, input)).sort(byPriority);
-  if (policy !== undefined) {
-    const passedOver = others.map(({ name, target }): PassedOver => {
-      return { name, because: target.kind === policy.target.kind ? "older" : "named" };
-    });
-    const { name, rules, createdAtMs } = policy;
-    return { source: { kind: "policy", name }, rules, passedOver, createdAtMs };
-  }
+  const policy = input.policies.length === 0 ? undefined : chooseOnce(input);
+  if (policy !== undefined) return policy;
   if (input.fallback === undefined || input.trafficDistribution !== undefined) return NO_POLICY;
   return { source: { kind: "default" }, rules: input.fallback, passedOver: [] };
+}
+
+function chooseOnce(input: PolicyInput): EffectivePolicy | undefined {
+  const { service, labels, policies } = input;
+  const known = choices.getOrInsertComputed(policies, () => new InternTable<Choice>(MAX_CHOICES));
+  const last = known.get(service);
+  if (last !== undefined && isSameJson(last.labels, labels)) return last.policy;
+  known.delete(service);
+  return known.intern(service, { labels, policy: choose(input) }).policy;
+}
+
+function choose(input: PolicyInput): EffectivePolicy | undefined {
+  const [policy, ...others] = input.policies.filter((each) => isFor(each, input)).sort(byPriority);
+  if (policy === undefined) return undefined;
+  const passedOver = others.map(({ name, target }): PassedOver => {
+    return { name, because: target.kind === policy.target.kind ? "older" : "named" };
+  });
+  const { name, rules, createdAtMs } = policy;
+  return { source: { kind: "policy", name }, rules, passedOver, createdAtMs };
 }
 
 function isFor(

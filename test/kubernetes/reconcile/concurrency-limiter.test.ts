@@ -1,12 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  ConcurrencyLimiter,
-  PRIORITIES,
-  type Priority,
-} from "../../../src/kubernetes/reconcile/concurrency-limiter.ts";
+import { ConcurrencyLimiter } from "../../../src/kubernetes/reconcile/concurrency-limiter.ts";
+import { PRIORITIES, type Priority } from "../../../src/kubernetes/reconcile/priority.ts";
 
-test("ConcurrencyLimiter runs mostly critical keys, but also some of every other priority", async () => {
+test("ConcurrencyLimiter runs mostly keys of the highest priority, but also some of every other priority", async () => {
   const limiter = new ConcurrencyLimiter(1);
   const counts = new Map<Priority, number>(PRIORITIES.map((priority) => [priority, 0]));
   const RUNS = 1_000;
@@ -19,9 +16,9 @@ test("ConcurrencyLimiter runs mostly critical keys, but also some of every other
   });
   limiter.startReady();
   while (sum() < RUNS) await new Promise(setImmediate);
-  assert.ok(counts.get("critical")! > 900, JSON.stringify([...counts]));
-  for (const priority of ["urgent", "default", "background"] as const)
-    assert.ok(counts.get(priority)! >= 15, priority);
+  assert.ok(counts.get("failoverInUse")! > 900, JSON.stringify([...counts]));
+  for (const priority of PRIORITIES.slice(1))
+    assert.ok(counts.get(priority)! >= Math.floor(RUNS / 17 / (PRIORITIES.length - 1)), priority);
 });
 
 test("ConcurrencyLimiter limits the runs that start in one turn of the event loop", async () => {

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Logger, pino } from "pino";
-import { ConcurrencyLimiter, PRIORITIES } from "../../../src/kubernetes/reconcile/concurrency-limiter.ts";
+import { ConcurrencyLimiter } from "../../../src/kubernetes/reconcile/concurrency-limiter.ts";
+import { PRIORITIES } from "../../../src/kubernetes/reconcile/priority.ts";
 import type { QueueLimits } from "../../../src/kubernetes/reconcile/queue-limits.ts";
 import type { ReconcileResult } from "../../../src/kubernetes/reconcile/reconcile-result.ts";
 import { WorkQueue } from "../../../src/kubernetes/reconcile/workqueue.ts";
@@ -182,7 +183,7 @@ test("WorkQueue runs keys by priority, and raises the priority of a waiting key"
       for (const key of ["n1", "n2", "n3"]) queue.add(key, { priority: "background" });
       queue.add("f1");
       queue.add("u1", { priority: "urgent" });
-      queue.add("c1", { priority: "critical" });
+      queue.add("c1", { priority: "failoverInUse" });
       queue.add("n3");
       queue.add("n3", { priority: "background" });
       await clock.advance(1_000);
