@@ -10,6 +10,7 @@ import { CLUSTER_CASES, THIRD_CLUSTER_CASES } from "./staged/cluster-cases.ts";
 import { Clusterset } from "./staged/clusterset.ts";
 import { BLOCKED_DAEMON, DAEMON_CASES, FLAPPING_LINK } from "./staged/daemon-cases.ts";
 import { HARM_CASES } from "./staged/harm-cases.ts";
+import { LOCAL_CASES, LOCAL_POLICY_CASES } from "./staged/local-cases.ts";
 import { MARIADB } from "./staged/mariadb-case.ts";
 import { DAEMON_OUTAGE, NODE_CASES } from "./staged/node-cases.ts";
 import { OWN_NODE_CASES } from "./staged/own-node-cases.ts";
@@ -37,6 +38,7 @@ const STEPS: readonly (Case | Group)[] = [
   REUSED_SOURCE_PORTS,
   ...NODE_CASES,
   ...OWN_NODE_CASES,
+  ...LOCAL_CASES,
   DEAD_WEBHOOK,
   DAEMON_OUTAGE,
   ...SERVICE_FAILURES,
@@ -45,7 +47,7 @@ const STEPS: readonly (Case | Group)[] = [
   ...HARM_CASES,
   ...RETURN_CASES,
   SCALING_CASES,
-  NETWORK_POLICIES,
+  { ...NETWORK_POLICIES, cases: [...NETWORK_POLICIES.cases, ...LOCAL_POLICY_CASES] },
   SERVICE_CHANGES,
   ROLLOUT,
   PAUSED_CHECKS,

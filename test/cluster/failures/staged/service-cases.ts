@@ -9,7 +9,7 @@ import { ACTIVE_PASSIVE, NO_POLICY } from "./services.ts";
 import { APP, listUnusedAddresses, PORT, type Shop, type ShopOptions } from "./shop.ts";
 import { type Case, type Group, OBSERVED_MS, type Stage } from "./stage.ts";
 
-const RESET = "REJECT --reject-with tcp-reset";
+export const RESET = "REJECT --reject-with tcp-reset";
 /** Time for the daemons to see a new endpoint respond. Nothing shows when they have. */
 export const FIRST_CHECKS_MS = 3_000;
 const HEALTH_PORT = 10256;
@@ -216,11 +216,12 @@ function newPolicy(name: string, action: "DROP" | "REJECT"): Case {
 /** Adds the rules that a CNI derives from a NetworkPolicy. */
 export async function admitOnlyClient(
   { undo }: Stage,
-  shop: Shop,
+  shop: Pick<Shop, "clientPod">,
   pods: readonly Pod[],
   action: string,
 ): Promise<void> {
-  const rule = ({ address }: Pod) => `FORWARD -d ${address} ! -s ${shop.clientPod.address} -j ${action}`;
+  const rule = ({ address }: Pod) =>
+    `FORWARD -d ${address} ! -s ${shop.clientPod.address} -p tcp -j ${action}`;
   await Promise.all(pods.map((pod) => addRule([pod.node], rule(pod), undo)));
 }
 
