@@ -29,6 +29,13 @@ async function pathOf(from: RunningCluster, to: string) {
   return (await status(from)).peers.find(({ cluster }) => cluster === to)?.path;
 }
 
+/** The lines of `explain` about the cluster's own part of shop/cart. */
+async function explainOwnPods({ id, ports }: RunningCluster): Promise<string> {
+  const url = `http://${DEMO_HOST}:${ports.http}/explain/shop/cart`;
+  const text = await (await fetch(url, { headers: { accept: "text/plain" } })).text();
+  return new RegExp(`^${id}: .*\\n(?: .*\\n?)+`, "m").exec(text)?.[0] ?? assert.fail(text);
+}
+
 test("the demo checks no path; with checks.advertise it checks loopback addresses, and no made-up endpoint", async () => {
   await using clusters = await openDemoClusters();
   const [east, west, north] = [clusters.of("east"), clusters.of("west"), clusters.of("north")];
@@ -38,6 +45,8 @@ test("the demo checks no path; with checks.advertise it checks loopback addresse
     message: "This daemon does not run in a pod",
     tried: [],
   });
+
+  assert.doesNotMatch(await explainOwnPods(east), /checked/);
 
   await Promise.all([
     restartWithChecks(east, "on"),
@@ -50,6 +59,9 @@ test("the demo checks no path; with checks.advertise it checks loopback addresse
   });
   for (const { error = "" } of (await pathOf(east, "west"))!.tried.slice(1))
     assert.match(error, /^not tried, .* only to loopback addresses/);
+  await eventually("east does not try its own pods either", async () =>
+    /not tried, .* only to loopback addresses/.test(await explainOwnPods(east)),
+  );
   await eventually("north is not checked, and checks nothing", async () => {
     assert.match((await pathOf(east, "north"))?.message ?? "", /its check is off/);
     return /checks\.path/.test((await pathOf(north, "east"))?.message ?? "");

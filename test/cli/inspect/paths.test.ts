@@ -2,11 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Session } from "../../../src/cli/common/session.ts";
 import { buildOverview } from "../../../src/http/page/overview.ts";
+import type { Coverage } from "../../../src/model/health.ts";
 import type { PeerState } from "../../../src/model/member.ts";
 import { notChecked, type PathView } from "../../../src/model/path.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
+import type { StatusFacts } from "../../../src/problems/facts.ts";
+import { explain } from "../../../src/resolve/report/explain.ts";
 import { facts, member } from "../../http/facts.ts";
-import { CART, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
+import { CART, EAST, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
 import { expectCommand } from "../common/expect-command.ts";
 import { Refusal } from "../common/fake-api.ts";
 import { fakeCluster, readyPod } from "../common/fake-cluster.ts";
@@ -84,10 +87,14 @@ const WORKING: PathView = { state: "working", message: "", servicesInUse: 1, tri
 const MISSED: PathView = { ...BROKEN, tried: [{ address: "10.2.0.1:80", error: "timed out", atMs: 0 }] };
 
 /** A leader on node-0 and a follower on node-1. A replica without a path does not answer. */
-async function replicasWith(...paths: readonly (PathView | undefined)[]) {
+function replicasWith(...paths: readonly (PathView | undefined)[]) {
+  return replicasWithFacts(...paths.map((path) => path && factsWith(path)));
+}
+
+async function replicasWithFacts(...replicas: readonly (StatusFacts | undefined)[]) {
   const names = ["leader", "follower"];
   const sourcesOf = (name: string, at: number) => {
-    const all = paths[at] && factsWith(paths[at]);
+    const all = replicas[at];
     const siblings = [{ replica: "process id", softwareVersion: "" }];
     return (
       all && {
@@ -110,6 +117,37 @@ test("status is critical if only the node of a follower has lost its path, and n
   await using _ = await replicasWith(WORKING, MISSED);
   await expectCommand("status", 2, /✗ PathBroken west: .*Checked from node node-1$/m);
   await expectCommand("status -n shop", 2, /PathBroken/);
+});
+
+test("status warns of local nodes that are silent only for a follower, and names that replica", async () => {
+  const ownPods = { findings: [], unexplained: [], silentNodes: ["node-2"] };
+  await using _ = await replicasWithFacts(factsWith(WORKING), {
+    ...factsWith(WORKING),
+    members: [member("east", { self: true, ownPods }), member("west", { path: WORKING })],
+  });
+  await expectCommand(
+    "status -o wide",
+    1,
+    /! NodePodsSilent east: .*node node-2 .*replica follower on node node-1/,
+  );
+});
+
+test("status warns of failed local pods, and explain does so only for their service", async () => {
+  const findings = [{ cause: "noRoute", node: "node-2" }] as const;
+  const all = factsWith(WORKING);
+  const members = [member("east", { self: true, ownPods: { findings, unexplained: [], silentNodes: [] } })];
+  const cart = resolve([makeState(EAST, {}, [makeEndpoint("10.1.0.1")])]);
+  let coverage: Coverage = { isChecked: true, message: "" };
+  await using _ = await fakeCluster({
+    leader: {
+      status: () => ({ ...all, members: [...members, ...all.members], imports: [{ imported: cart }] }),
+      explain: () => explain(cart, { coverageOf: () => coverage }),
+    },
+  });
+  await expectCommand("status", 1, /! EndpointsUnreachable east: .*no pod on node node-2 responds/);
+  await expectCommand("explain shop/cart", 0, /endpoints: checked/);
+  coverage = { ...coverage, hasFailedPods: true };
+  await expectCommand("explain shop/cart", 1, /EndpointsUnreachable/);
 });
 
 test("status --wait has no tick if a later list of the pods fails, which would hide the follower", async (t) => {

@@ -6,13 +6,14 @@ import type { HostPort } from "../../../src/model/network/host-port.ts";
 import type { Random } from "../../../src/runtime/random.ts";
 import { CHECK_PORT, Network } from "../../health/network.ts";
 import { nodeOf } from "../../health/path-network.ts";
-import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
+import { CART, EAST, HTTP, makeState, WEST } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { between, pick, seededRandom } from "../world/random.ts";
 import { FailoverCluster } from "./cluster.ts";
 import { type DaemonOptions, SimulatedDaemon } from "./daemon.ts";
 import { memberRecord } from "./gossip.ts";
 import { judgeLosses, type Losses } from "./judge/losses.ts";
+import { podAt } from "./own-pods/own-scene.ts";
 import { type Contact, publishWest } from "./west.ts";
 
 const STEP_MS = 100;
@@ -49,17 +50,37 @@ interface Plan {
 }
 
 /**
- * Plays one incident under load twice, with and without the health check, and compares what the clients lose.
+ * Plays one incident under load with and without the health check, and compares what the clients lose. An incident of pods or nodes
+ * happens first in west, and then in east.
  * @throws Error if the check has made it worse
  */
 export async function compareLosses(seed: string): Promise<void> {
-  const plan = planOf(seededRandom(seed));
-  const play = async (hasCheck: boolean) => {
-    await using world = new LoadWorld(seed, plan, hasCheck);
-    return await world.play();
+  const remote = planOf(seededRandom(seed));
+  const canBeLocal = remote.incident !== "deadCluster" && remote.incident !== "longRoundTrip";
+  for (const plan of canBeLocal ? [remote, mirrored(remote)] : [remote]) {
+    const play = async (hasCheck: boolean) => {
+      await using world = new LoadWorld(seed, plan, hasCheck);
+      return await world.play();
+    };
+    const harm = judgeLosses(await play(true), await play(false));
+    if (harm !== undefined) throw new Error(`${seed}: ${harm}\n${JSON.stringify(plan)}`);
+  }
+}
+
+/** The same incident in east, the clients' own cluster. */
+function mirrored(plan: Plan): Plan {
+  const toEast = (address: string) => address.replace("10.2.", "10.1.");
+  return {
+    ...plan,
+    east: plan.west.map(toEast),
+    west: plan.east.map((address) => address.replace("10.1.", "10.2.")),
+    neighbours: plan.neighbours.map(toEast),
+    affected: plan.affected.map(toEast),
   };
-  const harm = judgeLosses(await play(true), await play(false));
-  if (harm !== undefined) throw new Error(`${seed}: ${harm}\n${JSON.stringify(plan)}`);
+}
+
+function isInWest(address: string): boolean {
+  return address.startsWith("10.2.");
 }
 
 function planOf(random: Random): Plan {
@@ -116,11 +137,9 @@ class LoadWorld implements AsyncDisposable {
 
   async play(): Promise<Losses> {
     this.#cluster.api.put("namespaces", { metadata: { name: "blog" } });
-    this.#cluster.serve(CART, false);
-    this.#cluster.setPods(
-      CART,
-      this.#plan.east.map((address) => makeEndpoint(address)),
-    );
+    for (const service of [CART, NEIGHBOUR]) this.#cluster.serve(service, false);
+    this.#cluster.setPods(CART, this.#plan.east.map(podAt));
+    this.#cluster.setPods(NEIGHBOUR, this.#plan.neighbours.filter((each) => !isInWest(each)).map(podAt));
     this.#daemon = await SimulatedDaemon.start(this.#options);
     this.#publish();
     await this.#clock.advance(SETTLED_MS);
@@ -145,9 +164,10 @@ class LoadWorld implements AsyncDisposable {
         await this.#run(8_000);
       }
     } else if (incident === "deadNode") {
-      this.#isDead = (host) => host.startsWith("10.2.") && nodeOf(host) === nodeOf(affected[0]!);
+      this.#isDead = (host) =>
+        isInWest(host) === isInWest(affected[0]!) && nodeOf(host) === nodeOf(affected[0]!);
     } else if (incident === "deadCluster") {
-      this.#isDead = (host) => host.startsWith("10.2.");
+      this.#isDead = isInWest;
       await this.#run(1_000);
       this.#setContact("suspect");
       await this.#run(1_500);
@@ -166,24 +186,20 @@ class LoadWorld implements AsyncDisposable {
 
   #publish(): void {
     const stateOf = (service: typeof CART, addresses: readonly string[]) =>
-      makeState(
-        WEST,
-        { service, ports: [HTTP] },
-        addresses.map((address) => makeEndpoint(address, { node: `node-${nodeOf(address)}` })),
-      );
+      makeState(WEST, { service, ports: [HTTP] }, addresses.map(podAt));
     publishWest(this.#daemon!, { ...this.#contact, rttMs: this.#network.rttMs }, DAEMONS, [
       stateOf(CART, this.#plan.west),
-      stateOf(NEIGHBOUR, this.#plan.neighbours),
+      stateOf(NEIGHBOUR, this.#plan.neighbours.filter(isInWest)),
     ]);
   }
 
   #resultAt({ host, port }: HostPort): Result | undefined {
-    if (this.#plan.hasProxy && host.startsWith("10.2.")) return "accepted";
+    if (this.#plan.hasProxy && isInWest(host)) return "accepted";
     if (this.#isDead(host)) return "timedOut";
     if (port === CHECK_PORT) return undefined;
     const isDropped =
       port === CLOSED_PORT
-        ? this.#plan.dropsClosedPorts && this.#plan.west.includes(host)
+        ? this.#plan.dropsClosedPorts && [...this.#plan.west, ...this.#plan.east].includes(host)
         : this.#random() < (this.#queues.get(host)?.droppedRatio ?? 0);
     return isDropped ? "timedOut" : undefined;
   }

@@ -10,6 +10,7 @@ import { SIMULATED_PLANES, type SimulatedPlane } from "./judge/data-planes.ts";
 import { checkLaws } from "./laws/laws.ts";
 import { compareLosses } from "./load-world.ts";
 import { NAME_STEPS, NamesWorld } from "./names-world.ts";
+import { OWN_STEPS, OwnWorld } from "./own-pods/own-world.ts";
 import { PathWorld } from "./path-world.ts";
 import { SLOW_STEPS, SlowWorld } from "./slow-writes/slow-world.ts";
 import { drawSetup, TERM_STEPS, TermWorld } from "./terms/term-world.ts";
@@ -35,7 +36,10 @@ export const WORLDS = {
   },
   clients: (seed, dataPlane) => play(seed, new ClientWorld(`clients ${seed}`, dataPlane), CLIENT_STEPS),
   names: (seed, dataPlane) => play(seed, new NamesWorld(`names ${seed}`, dataPlane), NAME_STEPS),
-  paths: (seed) => play(seed, new PathWorld(`paths ${seed}`), PATH_STEPS),
+  paths: async (seed) => {
+    await play(seed, new PathWorld(`paths ${seed}`), PATH_STEPS);
+    await play(seed, new OwnWorld(`own pods ${seed}`), OWN_STEPS);
+  },
   probes: (seed) => play(seed, new PathWorld(`probes ${seed}`, true), PATH_STEPS),
   load: (seed) => compareLosses(`load ${seed}`),
   day: (seed) => play(seed, new DayWorld(`day ${seed}`), DAY_STEPS),

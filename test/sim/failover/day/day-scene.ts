@@ -12,6 +12,7 @@ import { CHECK_PORT, Network } from "../../../health/network.ts";
 import { CRDS, memberView } from "../../../kubernetes/world.ts";
 import { CART, EAST, HTTP, WEST } from "../../../resolve/builders.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
+import type { PodPort } from "../cluster.ts";
 import { SimulatedDaemon } from "../daemon.ts";
 import { memberRecord, PLACE } from "../gossip.ts";
 import { type Outputs, SERVICE_ENTRIES } from "../judge/clients.ts";
@@ -25,6 +26,8 @@ import { TODAY } from "../terms/versions.ts";
 import type { Contact } from "../west.ts";
 import { BLOG, DaySite } from "./day-site.ts";
 
+export const HTTP_PORT: PodPort = { ...HTTP, targetPort: 8080 };
+
 /** What an administrator of east has set up for west. */
 export interface Access {
   /** East reaches the addresses of west with this prefix. */
@@ -36,20 +39,23 @@ export interface Access {
 /** Two clusters with real daemons. East has the clients and the policy, and checks west on a model of the network. */
 export class DayScene implements AsyncDisposable {
   readonly clock = new VirtualClock();
-  readonly east = new DaySite(EAST, 1, this.clock);
-  readonly west = new DaySite(WEST, 2, this.clock);
-  readonly sites = [this.east, this.west];
+  readonly east: DaySite;
+  readonly west: DaySite;
+  readonly sites: readonly DaySite[];
   /** Description of each step, for error messages. */
   readonly steps: string[] = [];
   readonly rules: FailoverRules;
-  access: Access = { prefix: this.west.prefix };
+  access: Access;
   primary: DaySite | undefined;
   /** Whether a rule at the pods of shop/cart in west refuses only the daemon. */
   refusesDaemon = false;
+  /** Whether a ready pod does not listen at a port yet. */
+  isStarting: (address: HostPort) => boolean = () => false;
   readonly isChecked: boolean;
+  readonly #ports: readonly PodPort[];
   readonly #random: Random;
   readonly #network: Network;
-  readonly #outputs = new OutputReader(EAST, this.east.cluster.api);
+  readonly #outputs: OutputReader;
   #contact: Contact = { verdict: "connected", sinceMs: 0 };
   #pauseEndMs = 0;
   /** Whether the addresses of west have changed since the last contact, so that their record is lost. */
@@ -58,7 +64,18 @@ export class DayScene implements AsyncDisposable {
   #received: DaySite["pods"] = new Map();
 
   /** @param isChecked whether the export of west allows handshakes */
-  constructor(random: Random, rules: FailoverRules, isChecked: boolean) {
+  constructor(
+    random: Random,
+    rules: FailoverRules,
+    isChecked: boolean,
+    ports: readonly PodPort[] = [HTTP_PORT],
+  ) {
+    this.#ports = ports;
+    this.east = new DaySite(EAST, 1, this.clock, ports);
+    this.west = new DaySite(WEST, 2, this.clock, ports);
+    this.sites = [this.east, this.west];
+    this.access = { prefix: this.west.prefix };
+    this.#outputs = new OutputReader(EAST, this.east.cluster.api);
     this.rules = rules;
     this.isChecked = isChecked;
     this.#random = random;
@@ -230,7 +247,7 @@ export class DayScene implements AsyncDisposable {
       isSilent ? this.#received : site.pods,
       ([address, state]): Pod => ({
         address: this.#translate(address),
-        ports: [{ ...HTTP, port: 8080 }],
+        ports: this.#ports.map(({ targetPort, ...port }) => ({ ...port, port: targetPort })),
         state,
         faults: site.pods.has(address) ? [] : faults,
       }),
@@ -241,7 +258,7 @@ export class DayScene implements AsyncDisposable {
     return {
       cluster: site.id,
       ...PLACE,
-      ports: [HTTP],
+      ports: this.#ports.map(({ targetPort: _targetPort, ...port }) => port),
       pods,
       mostPods: site.mostPods,
       faults: mustLeave ? faults : [],
@@ -254,8 +271,9 @@ export class DayScene implements AsyncDisposable {
       : address;
   }
 
-  #resultAt({ host }: HostPort): Result | undefined {
+  #resultAt({ host, port }: HostPort): Result | undefined {
     const { east, west, access } = this;
+    if (this.isStarting({ host, port })) return "refused";
     if (host.startsWith(east.prefix)) return undefined;
     if (!host.startsWith(access.prefix)) return "timedOut";
     const address = host.replace(access.prefix, west.prefix);

@@ -4,8 +4,8 @@ import type { Endpoint } from "../../../../src/model/record.ts";
 import type { Clock } from "../../../../src/runtime/clock.ts";
 import { defined, fields } from "../../../../src/text/json.ts";
 import { EXPORTS } from "../../../kubernetes/world.ts";
-import { CART, HTTP, makeEndpoint } from "../../../resolve/builders.ts";
-import { FailoverCluster } from "../cluster.ts";
+import { CART, makeEndpoint } from "../../../resolve/builders.ts";
+import { FailoverCluster, type PodPort } from "../cluster.ts";
 import type { SimulatedDaemon } from "../daemon.ts";
 import type { Pod } from "../judge/truth.ts";
 
@@ -29,11 +29,11 @@ export class DaySite {
   mostPods = 0;
   #addressCount = 0;
 
-  constructor(id: ClusterId, number: number, clock: Clock) {
+  constructor(id: ClusterId, number: number, clock: Clock, ports: readonly PodPort[]) {
     this.id = id;
     this.prefix = `10.${number}.`;
     this.daemonAddress = `${this.prefix}0.250`;
-    this.cluster = new FailoverCluster(clock, [{ ...HTTP, targetPort: 8080 }]);
+    this.cluster = new FailoverCluster(clock, ports);
     this.cluster.api.put("namespaces", { metadata: { name: "blog" } });
     this.cluster.api.put("nodes", { metadata: { name: "node-0" } });
     this.cluster.setMember(id, {});
