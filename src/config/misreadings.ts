@@ -9,6 +9,8 @@ import { unwrapSingle } from "./setting-types.ts";
 type Path = readonly (string | number)[];
 
 const EMPTY_VALUES: readonly unknown[] = [[], {}, ""];
+/** The decoder puts this in the place of bytes of another encoding, such as Windows-1252. */
+const REPLACEMENT_CHARACTER = "\uFFFD";
 /** Each blank key is checked by parsing its object again. */
 const MAX_BLANK_KEYS = 50;
 
@@ -31,6 +33,8 @@ export function blankSettingWarnings(key: string): readonly string[] {
  */
 export function findMisreadings(setting: NamedSetting, raw: unknown, value: unknown): readonly string[] {
   const { key, asText, values } = setting;
+  if (JSON.stringify(raw).includes(REPLACEMENT_CHARACTER))
+    return [`${key} has characters that cannot be read: save the file as UTF-8`];
   if (Array.isArray(raw) && !asText)
     return raw.flatMap((entry, at) => findBlankKeys(`${key}[${at}]`, entry, (each) => setting.parse([each])));
   if (!asText) return findBlankKeys(key, raw, (each) => setting.parse(each));

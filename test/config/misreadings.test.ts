@@ -12,8 +12,8 @@ const FILE = `${folder.path}/daemon.yaml`;
 const TLS = "tls: {certificateFile: /tls.crt, keyFile: /tls.key, caFile: /ca.crt}";
 const BLANK_GRANT = "grants:\n  - clusters: [west]\n    namespaces:\n      # - shop";
 
-function read(text: string) {
-  writeFileSync(FILE, `${text}\n${TLS}`);
+function read(text: string, encoding: BufferEncoding = "utf8") {
+  writeFileSync(FILE, `${text}\n${TLS}`, encoding);
   const command = readConfig(["--config", FILE], {});
   assert(command.kind === "run");
   return command;
@@ -54,6 +54,13 @@ test("readConfig has no warning for values that mean what they say", () => {
     assert.deepEqual(read(text).warnings, [], text);
 });
 
+test("readConfig warns of a value in another encoding, but not of a comment", () => {
+  assert.deepEqual(read("# Équipe", "latin1").warnings, []);
+  assert.deepEqual(read("generatedMetadata: {annotations: {owner: Équipe}}", "latin1").warnings, [
+    "generatedMetadata has characters that cannot be read: save the file as UTF-8",
+  ]);
+});
+
 test("a blank list in a grant keeps its meaning", () => {
   assert.deepEqual(read(BLANK_GRANT).config.grants, [{ clusters: ["west"] }]);
 });
@@ -68,7 +75,7 @@ test("readConfig refuses a file whose aliases repeat a long text or key", () => 
 });
 
 test("install warns of a blank list in a grant of --config, also in a dry run", async (t) => {
-  new MemoryCluster(t);
+  const _east = new MemoryCluster(t);
   writeFileSync(FILE, BLANK_GRANT);
   for (const flag of ["--dry-run", "--no-wait"])
     await expectCommand(
