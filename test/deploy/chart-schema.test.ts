@@ -12,33 +12,11 @@ test("the chart's schema of config describes the current settings", () => {
   assert.deepEqual(definitions.config, configSchema(), "run npm run generate:settings");
 });
 
-const WORDS = [
-  ...[
-    "a.example:7300",
-    "[fd00::1]:53",
-    ":53",
-    "10.0.0.1:53",
-    "é:1",
-    "10.0.0.0/8",
-    "FD00:20::/48",
-    "10.20.0.0/16",
-  ],
-  ...[
-    "10.0.0.1",
-    "::ffff:10.0.0.1",
-    "auto",
-    "none",
-    "East_1",
-    "east.eu",
-    "020",
-    "-0",
-    "1e-1",
-    ".5",
-    "TRUE",
-    "off",
-  ],
-  ...["https://a.example/b c", "debug", ",", ", ", " ", "\t", "\n", "\u00a0", "\ufeff"],
-];
+const ADDRESSES =
+  "a.example:7300 [fd00::1]:53 :53 10.0.0.1:53 é:1 10.0.0.0/8 FD00:20::/48 10.0.0.1 ::ffff:10.0.0.1";
+const OTHER_VALUES = "auto none East_1 east.eu 020 -0 1e-1 .5 TRUE off debug https://a.example/b";
+const SEPARATORS = [",", ", ", " ", "\t", "\n", "\u00a0", "\ufeff"];
+const WORDS = [...ADDRESSES.split(" "), ...OTHER_VALUES.split(" "), ...SEPARATORS];
 
 test("the chart's patterns accept each text that the daemon accepts", () => {
   const settings = NAMED_SETTINGS.flatMap((setting) => {

@@ -20,12 +20,17 @@ const CONNECTION_CUT = /connection reset|broken pipe|\bEOF\b|GOAWAY|stream error
 
 /** Whether the server has certainly not carried out a failed request, so that it can be repeated even if it is a creation. */
 export function wasNotProcessed(error: unknown): boolean {
-  return error instanceof ApiError && error.message.includes(NOT_PROCESSED);
+  return causeOf(error).includes(NOT_PROCESSED);
 }
 
 /** Whether the server was reached, and has then closed the connection or the stream. */
 export function wasConnectionCut(error: unknown): boolean {
-  return error instanceof ApiError && CONNECTION_CUT.test(error.message);
+  return CONNECTION_CUT.test(causeOf(error));
+}
+
+/** The lines before the last one are from a login plugin or a wrapper, and can be about earlier requests. */
+function causeOf(error: unknown): string {
+  return error instanceof ApiError ? error.message.split("\n").at(-1)! : "";
 }
 
 /** @param command how the message names the call */

@@ -129,7 +129,7 @@ test("objects whose names begin with exec or attach can be read in a namespace t
 });
 
 test("no proxy outlives a command behind a wrapper, on a machine without pgrep", async (t) => {
-  await useGateway(t, () => ({ items: [], spec: {} }));
+  await useGateway(t, () => ({ items: [], metadata: {}, spec: {} }));
   mkdirSync(`${folder}/bin`);
   symlinkSync(program, `${folder}/bin/kubectl`);
   setVariable(t, "TMPDIR", folder);
