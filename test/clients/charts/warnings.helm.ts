@@ -65,7 +65,7 @@ test("helm install prints the warnings in its notes, with the correction", async
 });
 
 test("the chart has no warning for any setting that is a number or a switch", async () => {
-  const entries = NAMED_SETTINGS.flatMap(({ key, range, values }) => {
+  const entries = NAMED_SETTINGS.flatMap(({ key, range, values }): [string, unknown][] => {
     if (range !== undefined) return [[key, range.max]];
     return values?.includes("off") ? [[key, false]] : [];
   });
