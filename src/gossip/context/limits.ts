@@ -52,6 +52,8 @@ export const GOSSIP_LIMITS = {
   unknownMs: 30_000,
   /** Maximum time of absence that a restarting peer can announce. */
   restartMaxMs: 60_000,
+  /** If a timer is late by more than this time, the process has stalled, and may have read heartbeats late too. */
+  stallMinMs: 100,
   /** If a timer is late by more than this time, the process counts as paused, and the timeouts of peers restart. */
   wakeDelayMaxMs: 500,
   /** Range of the random delay before a peer is dialed again. */

@@ -16,3 +16,12 @@ test("LocalHealth does not count healthy time against a later problem", () => {
   health.recordProblem(90_000);
   assert.deepEqual([health.multiplier(119_999), health.multiplier(120_000)], [2, 1]);
 });
+
+test("LocalHealth counts stalls only until the process has run for 10 s without one", () => {
+  const health = new LocalHealth();
+  health.recordProblem(0);
+  for (const atMs of [0, 9_000, 18_000]) health.recordStall(atMs);
+  assert.deepEqual([health.multiplier(27_999), health.multiplier(28_000)], [5, 2]);
+  health.recordStall(29_000);
+  assert.equal(health.multiplier(29_000), 3);
+});
