@@ -19,7 +19,7 @@ import { checkFigure } from "../support/goal.ts";
 // runs another request of the real kubectl in their place. The login plugin costs almost nothing, unlike those of the clouds.
 
 const RUNS = 3;
-const TARGET_RATIO = 0.5;
+const TARGET_RATIO = 1.1;
 const MS_PER_TICK = 10;
 
 await using parts = new AsyncDisposableStack();

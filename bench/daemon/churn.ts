@@ -18,9 +18,11 @@ import {
 } from "../support/many-services.ts";
 import { cpuSecondsOf, untilAtRest } from "../support/process-usage.ts";
 import { sliceAccess } from "../support/trivial-client.ts";
+import { measureFailoverDuringChurn } from "./churn-failover.ts";
 
 // Measures the CPU time for one changed endpoint in the exporter and in an importer, beside the last release and a trivial client:
-// `npm run bench -- churn [--services 300,3000] [--rates 10,100] [--seconds 20]`. The time includes the daemon's idle work.
+// `npm run bench -- churn [--services 300,3000] [--rates 10,100,250] [--seconds 20]`. The time includes the daemon's idle work.
+// At the end, a cluster fails during the changes. `--failover` measures only that.
 
 const NAMESPACE = "many";
 const ENDPOINTS = 10;
@@ -165,7 +167,8 @@ async function measureFloor(demo: Demo, loads: readonly Load[]): Promise<void> {
 const { values } = parseArgs({
   options: {
     services: { type: "string", default: "300,3000" },
-    rates: { type: "string", default: "10,100" },
+    rates: { type: "string", default: "10,100,250" },
+    failover: { type: "boolean", default: false },
     seconds: { type: "string", default: "20" },
   },
 });
@@ -178,7 +181,7 @@ const rates = values.rates
 const seconds = integer("--seconds", values.seconds, 1, 600);
 
 using bundles = await buildBundles();
-for (const services of serviceCounts) {
+for (const services of values.failover ? [] : serviceCounts) {
   const loads = rates.map((rate) => ({ services, rate, seconds }));
   const results = new Map(loads.map((load): [Load, Comparison[]] => [load, []]));
   for (let run = 1; run <= RUNS; run += 1)
@@ -192,3 +195,4 @@ for (const services of serviceCounts) {
       await measureFloor(own, loads);
     });
 }
+await withDemoOf(bundles.own, (demo) => measureFailoverDuringChurn(demo, rates.at(-1)!));

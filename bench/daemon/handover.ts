@@ -8,7 +8,13 @@ import { SliceWatch } from "../failover/slice-watch.ts";
 import { buildBundles, RELEASE } from "../support/bundles.ts";
 import { clusterOf, percentile, withDemo } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
-import { exportOne, nameOf, toggleOneEndpoint } from "../support/many-services.ts";
+import {
+  createExport,
+  createService,
+  exportOne,
+  nameOf,
+  toggleOneEndpoint,
+} from "../support/many-services.ts";
 import { threadsCpuMsOf, untilAtRest } from "../support/process-usage.ts";
 
 // Compares daemons with two replicas with those of the last release: `npm run bench -- handover [--rounds 15] [--seconds 140]`.
@@ -22,7 +28,7 @@ const SERVICE_COUNT = 20;
 const WARM_UP_MS = 45_000;
 /** Lists count as caused by a handover for this time after its end. The former leader, whose start lists everything, waits as long. */
 const AFTERMATH_MS = 3_000;
-const CHANGES = ["a changed endpoint", "a new export"] as const;
+const CHANGES = ["a changed endpoint", "a new export", "the export of an existing Service"] as const;
 
 interface Handover {
   readonly change: (typeof CHANGES)[number];
@@ -58,6 +64,7 @@ function countLists({ api: { faults } }: RunningCluster): Disposable & { full: n
 async function measureIdle(demo: Demo, title: string): Promise<number> {
   const east = clusterOf(demo, "east");
   for (let at = 0; at < SERVICE_COUNT; at += 1) exportOne(east, at, 1);
+  for (let round = 0; round < rounds; round += 1) createService(east, SERVICE_COUNT + rounds + round, 1);
   await sleep(WARM_UP_MS);
   const replicas = demo.clusters.flatMap((cluster) => [cluster, ...cluster.others]);
   const cpuMs = () => replicas.reduce((sum, { daemon }) => sum + threadsCpuMsOf(daemon.pid!), 0);
@@ -74,13 +81,18 @@ async function measureIdle(demo: Demo, title: string): Promise<number> {
 async function handOver(demo: Demo, change: Handover["change"], round: number): Promise<Handover> {
   const east = clusterOf(demo, "east");
   const leader = (await status(east)).self.sequencer ? east : east.others[0]!;
-  const at = change === "a new export" ? SERVICE_COUNT + round : 0;
+  const at = {
+    "a changed endpoint": 0,
+    "a new export": SERVICE_COUNT + round,
+    "the export of an existing Service": SERVICE_COUNT + rounds + round,
+  }[change];
   using imported = new SliceWatch(clusterOf(demo, "west"), east.id);
   using lists = countLists(east);
   await shutDown(leader);
   const releasedMs = performance.now();
   if (change === "a new export") exportOne(east, at, 1);
-  else toggleOneEndpoint(east, nameOf(at));
+  else if (change === "a changed endpoint") toggleOneEndpoint(east, nameOf(at));
+  else createExport(east, at); // No event of a Service or an EndpointSlice confirms the caches of the new leader.
   await eventually(`west has ${change}`, () => imported.changedAt.has(nameOf(at)));
   const tookMs = imported.changedAt.get(nameOf(at))! - releasedMs;
   await sleep(AFTERMATH_MS);

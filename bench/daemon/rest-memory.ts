@@ -1,13 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { Demo } from "../../src/demo/demo.ts";
+import { ready } from "../../test/daemon/demo-clusters.ts";
 import { buildBundles, RELEASE } from "../support/bundles.ts";
-import { metrics, withDemoOf } from "../support/demo.ts";
+import { metrics, restartWithChecks, withDemoOf } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
 import { memoryMibOf } from "../support/process-usage.ts";
 
 // Compares the memory of idle daemons with that of the last release: `npm run bench -- rest-memory [--seconds 45]`. Two demos run at the
-// same time, each from one bundle. The figures are means over their three daemons, and over time.
+// same time, each from one bundle, and with the health check and its thread. The figures are means over their three daemons, and over time.
 
 /** By then, the daemons have collected the garbage of their start. */
 const WARM_UP_SECONDS = 45;
@@ -23,6 +24,11 @@ if (!(seconds >= 1)) {
 
 /** @returns the anonymous memory of a daemon, in MiB */
 async function measure({ clusters }: Demo, title: string): Promise<number> {
+  // The first start with checks fills the compile cache, and keeps the memory that the compiler used.
+  for (const _ of [1, 2]) {
+    await Promise.all(clusters.map(restartWithChecks));
+    await Promise.all(clusters.map(ready));
+  }
   const [anonymous, resident]: [number[], number[]] = [[], []];
   for (let second = 0; second < WARM_UP_SECONDS + seconds; second += 1) {
     if (second % SCRAPE_INTERVAL_SECONDS === 0) await Promise.all(clusters.map(metrics));

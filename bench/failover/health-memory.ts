@@ -1,11 +1,9 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { parseDocument } from "yaml";
 import type { RunningCluster } from "../../src/demo/demo.ts";
-import { DEMO_HOST } from "../../src/demo/ports.ts";
-import { clusterOf, withDemo } from "../support/demo.ts";
+import { clusterOf, restartWithChecks, withDemo } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
 import { create, exportOne, untilImported } from "../support/many-services.ts";
 
@@ -19,16 +17,6 @@ if (values.beside === undefined) throw new Error("name another checkout: --besid
 const OTHER_MAIN = resolve(values.beside, "src/main.ts");
 const SERVICES = Number(values.services);
 const REST_MS = 60_000;
-/** Leads to a port outside the ranges of the demo. */
-const CHECK_PORT_OFFSET = 1_000;
-
-async function restartWithChecks({ configFile, daemon, ports }: RunningCluster): Promise<void> {
-  const listen = `${DEMO_HOST}:${ports.gossip + CHECK_PORT_OFFSET}`;
-  const config = parseDocument(readFileSync(configFile, "utf8"));
-  config.set("checks", { listen, advertise: [listen] });
-  writeFileSync(configFile, String(config));
-  await daemon.replace();
-}
 
 function residentMib({ daemon }: RunningCluster): number {
   return Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${daemon.pid}/status`, "utf8"))?.[1]) / 1_024;

@@ -6,6 +6,12 @@ import { detectionTimes, silentDeath, startIdleSet } from "../../test/sim/detect
 import type { Fault } from "../../test/sim/faults/faults.ts";
 import { integer } from "../../test/sim/options.ts";
 import { clusterNames, type Simulation, type SimulationOptions } from "../../test/sim/simulation.ts";
+import {
+  countDemotionsWithStalls,
+  detectAfterStalls,
+  LONG_STALLS,
+  SHORT_STALLS,
+} from "../../test/sim/stalls.ts";
 import { loadProgram, type Program, THIS_PROGRAM } from "../../test/sim/world/program.ts";
 import { RELEASE } from "../support/bundles.ts";
 import { percentile } from "../support/demo.ts";
@@ -24,6 +30,7 @@ import { allowedBeside, loadRelease } from "./released-program.ts";
 //   --overlay 32       measures only false demotions, in an overlay of this size
 //   --rtt 250          round trip in ms, default 100
 //   --loss 10          packet loss in percent, default 0
+//   --busy             measures only daemons that stall, and sets of 8 in which packet loss begins
 //   --conservative     as with `gossip.failureDetection: conservative`
 //   --beside FOLDER    measures only a rolling update from the copy of `src` in this folder
 
@@ -33,6 +40,9 @@ const RELAYED_DEAD_MS = 60_000;
 const EARLY_OVERLAY = { meshMax: 16, meshAgain: 12 };
 /** Number of faults of each kind in an overlay. */
 const OVERLAY_TRIALS = 12;
+const LOSS_RUNS = 200;
+/** Number of runs for each size of the set and each length of stalls. */
+const STALL_RUNS = 150;
 const TARGET = "c0001";
 const PAUSE: Fault = { atMs: 0, kind: "stop", a: TARGET, forMs: 3_000 };
 
@@ -45,6 +55,7 @@ const { values } = parseArgs({
     overlay: { type: "string" },
     rtt: { type: "string", default: "100" },
     loss: { type: "string", default: "0" },
+    busy: { type: "boolean", default: false },
     conservative: { type: "boolean", default: false },
     beside: { type: "string" },
   },
@@ -143,12 +154,6 @@ function measureMistakes(): void {
   const none = { atMost: 0 };
   checkFigure("a process pauses for 3 s: demotions", countMistakes(PAUSE), "", none);
   checkFigure(
-    "30 % loss begins: demotions",
-    countMistakes({ atMs: 0, kind: "loss", ratio: 0.3, forMs: 60_000 }),
-    "",
-    none,
-  );
-  checkFigure(
     "a cluster is cut off: demotions among the others",
     countMistakes(outage(30_000), 8, TARGET),
     "",
@@ -158,6 +163,51 @@ function measureMistakes(): void {
     console.log(
       `  network outage of ${forMs} ms: ${countMistakes(outage(forMs))} demotions of 280 possible; in a set of two ${countMistakes(outage(forMs), 2)} of 40`,
     );
+}
+
+/** A lossy path sometimes loses all probes, so this has a rate, and not a count of 0. */
+function measureLossThatBegins(): void {
+  let mistaken = 0;
+  for (let run = 0; run < LOSS_RUNS; run += 1) {
+    const set = startSet(8, run);
+    set.inject({ atMs: 0, kind: "loss", ratio: 0.3, forMs: 60_000 });
+    set.advance(70_000);
+    if (countDemotions(set) > 0) mistaken += 1;
+  }
+  checkFigure(`30 % loss begins: of ${LOSS_RUNS} runs, with a demotion`, (100 * mistaken) / LOSS_RUNS, " %", {
+    atMost: 5,
+  });
+}
+
+/** Measures how a minute of stalls affects a later detection, and compares false demotions during stalls with the last release. */
+async function measureStalls(): Promise<void> {
+  const released = await loadRelease();
+  const limits = { hasFastDetection: !values.conservative };
+  for (const count of [2, 3]) {
+    const tookMs = Array.from({ length: 50 }, (_, run) => detectAfterStalls(count, run, { path, limits }));
+    const what = `death after stalls, ${count} clusters (p50 ${(percentile(tookMs, 0.5) / 1_000).toFixed(2)} s), max`;
+    checkFigure(what, Math.max(...tookMs) / 1_000, " s", { atMost: 5 });
+  }
+  for (const lossRatio of [0, 0.1, 0.3]) {
+    const countIn = (program: Program): number => {
+      let sum = 0;
+      for (const count of [2, 3])
+        for (const stalls of [SHORT_STALLS, LONG_STALLS])
+          for (let run = 0; run < STALL_RUNS; run += 1)
+            sum += countDemotionsWithStalls(count, run, stalls, lossRatio, {
+              limits,
+              programOf: () => program,
+            });
+      return sum;
+    };
+    const releasedCount = countIn(released);
+    checkFigure(
+      `${4 * STALL_RUNS} runs of stalls, ${100 * lossRatio} % loss (${RELEASE}: ${releasedCount})`,
+      countIn(THIS_PROGRAM),
+      " demotions",
+      { atMost: lossRatio === 0 ? releasedCount : allowedBeside(releasedCount) },
+    );
+  }
 }
 
 /**
@@ -226,6 +276,9 @@ async function measureRollingUpdate(folder: string): Promise<void> {
 
 if (values.beside !== undefined) {
   await measureRollingUpdate(values.beside);
+} else if (values.busy) {
+  measureLossThatBegins();
+  await measureStalls();
 } else if (values.overlay !== undefined) {
   await measureOverlayMistakes(integer("--overlay", values.overlay, EARLY_OVERLAY.meshMax + 1, 1_000));
 } else if (values.clusters !== undefined) {
@@ -235,6 +288,8 @@ if (values.beside !== undefined) {
   else measureSilentDeaths(count, hubCount);
 } else {
   measureMistakes();
+  measureLossThatBegins();
+  await measureStalls();
   printDeaths("broken connections, 16 clusters", measureMeshDeaths(16, false), 2.5);
   measureRelayedDeaths();
   for (const count of [2, 3, 16, 64, 100, 255]) measureSilentDeaths(count);

@@ -15,6 +15,7 @@ import type { Reading } from "./inside-daemon.ts";
 
 const NODES = { small: 500, large: 5_000 };
 const REQUESTED_CORES = 0.2;
+const MAX_LAPSE_PERCENT = 5;
 const MAX_RATIO = 2;
 /** A block below this may grow with the cluster, as a garbage collection does. */
 const HARMLESS_BLOCK_MS = 250;
@@ -96,10 +97,16 @@ class Run {
     await this.#byWatch("slices", [...nodes, ...slices]);
     await this.#untilPeerFollows();
     await this.#zoneByList(true);
-    const { cpuMs, leaseLosses } = await readDaemon();
-    const cores = (cpuMs - before.cpuMs) / (performance.now() - startMs);
-    const what = `losses of the Lease, using ${cores.toFixed(2)} of ${REQUESTED_CORES} cores`;
-    checkFigure(what, leaseLosses - before.leaseLosses, "", { atMost: 0 });
+    const [after, tookMs] = [await readDaemon(), performance.now() - startMs];
+    const cores = (after.cpuMs - before.cpuMs) / tookMs;
+    // Only the length of a lapse costs traffic: no failover is written during it.
+    const lapsesMs = after.lapsesMs.slice(before.lapsesMs.length);
+    const percent = (100 * lapsesMs.reduce((sum, ms) => sum + ms, 0)) / tookMs;
+    const what = `time without the Lease, using ${cores.toFixed(2)} of ${REQUESTED_CORES} cores`;
+    checkFigure(what, percent, " %", { atMost: MAX_LAPSE_PERCENT });
+    console.log(
+      `    ${lapsesMs.length} lapses, the longest of ${(Math.max(0, ...lapsesMs) / 1_000).toFixed(1)} s`,
+    );
   }
 
   /** A collection of earlier garbage could cost more than a short scene. The long scenes include their collections. */

@@ -25,7 +25,8 @@ export interface Reading {
   readonly handshakes: number;
   /** The highest resource version that the informer of each kind has processed. */
   readonly versions: Readonly<Record<string, number>>;
-  readonly leaseLosses: number;
+  /** The length of each lapse of the Lease that has ended. It includes the block of the main thread in which the Lease expired. */
+  readonly lapsesMs: readonly number[];
 }
 
 const FAMILIES = ["IPv4"] as const;
@@ -65,14 +66,17 @@ function serveReadings({ kubernetes, replica }: ClusterContext): void {
     kubernetes.informers[kind].onChange((_key, next) => {
       versions[kind] = Math.max(versions[kind] ?? 0, Number(next?.meta.resourceVersion ?? 0));
     });
-  let [blockMs, leaseLosses, wasLeader] = [0, 0, false];
+  const lapsesMs: number[] = [];
+  let [blockMs, wasLeader] = [0, false];
+  let ledAtMs: number | undefined;
   let lastMs = totalMs(process.threadCpuUsage());
   setInterval(() => {
     const nowMs = totalMs(process.threadCpuUsage());
     blockMs = Math.max(blockMs, nowMs - lastMs);
     lastMs = nowMs;
-    if (wasLeader && !replica.isLeader) leaseLosses += 1;
+    if (replica.isLeader && !wasLeader && ledAtMs !== undefined) lapsesMs.push(performance.now() - ledAtMs);
     wasLeader = replica.isLeader;
+    if (wasLeader) ledAtMs = performance.now();
   }, TICK_MS).unref();
   const server = createServer((request, response) => {
     if (request.url === "/gc") globalThis.gc!();
@@ -81,7 +85,7 @@ function serveReadings({ kubernetes, replica }: ClusterContext): void {
       blockMs,
       handshakes,
       versions,
-      leaseLosses,
+      lapsesMs,
     };
     blockMs = 0;
     response.end(JSON.stringify(reading));

@@ -1,6 +1,7 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { parseDocument } from "yaml";
 import type { ExtraSettings } from "../../src/demo/daemon-config.ts";
 import { type Demo, type DemoOptions, type RunningCluster, startDemo } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
@@ -11,6 +12,8 @@ import { DaemonError } from "../../src/model/errors.ts";
 const FIRST_PORT_BASE = 24_300;
 const LAST_PORT_BASE = 24_900;
 const PORTS_EACH = 100;
+/** Leads to a port outside the ranges of the demo. */
+const CHECK_PORT_OFFSET = 1_000;
 
 /** Starts the demo's three clusters in a temporary folder, calls `run`, and deletes the folder. */
 export async function withDemo<T>(
@@ -43,6 +46,15 @@ async function startOnFreePorts(options: Omit<DemoOptions, "portBase" | "onDaemo
       if (!isTaken || portBase === LAST_PORT_BASE) throw error;
     }
   }
+}
+
+/** Turns on the health check, which is the default in a pod. Outside a pod, it dials only loopback addresses. */
+export async function restartWithChecks({ configFile, daemon, ports }: RunningCluster): Promise<void> {
+  const listen = `${DEMO_HOST}:${ports.gossip + CHECK_PORT_OFFSET}`;
+  const config = parseDocument(readFileSync(configFile, "utf8"));
+  config.set("checks", { listen, advertise: [listen] });
+  writeFileSync(configFile, String(config));
+  await daemon.replace();
 }
 
 export function clusterOf({ clusters }: Demo, id: string): RunningCluster {

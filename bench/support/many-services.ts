@@ -33,6 +33,16 @@ export function exportOne(
   endpoints: number,
   namespace = NAMESPACE,
 ): void {
+  createService(cluster, at, endpoints, namespace);
+  createExport(cluster, at, namespace);
+}
+
+export function createService(
+  cluster: RunningCluster,
+  at: number,
+  endpoints: number,
+  namespace = NAMESPACE,
+): void {
   const name = nameOf(at);
   const metadata = { namespace, name };
   const network = Number(cluster.podCidrs[0]?.split(".")[1]) + Math.floor(at / PER_NETWORK);
@@ -55,6 +65,10 @@ export function exportOne(
       zone: "eu-a",
     })),
   });
+}
+
+export function createExport(cluster: RunningCluster, at: number, namespace = NAMESPACE): void {
+  const metadata = { namespace, name: nameOf(at) };
   create(cluster, EXPORTS, { apiVersion: "multicluster.x-k8s.io/v1beta1", kind: "ServiceExport", metadata });
 }
 
