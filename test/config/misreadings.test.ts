@@ -75,7 +75,7 @@ test("readConfig refuses a file whose aliases repeat a long text or key", () => 
 });
 
 test("install warns of a blank list in a grant of --config, also in a dry run", async (t) => {
-  const _east = new MemoryCluster(t);
+  const east = new MemoryCluster(t);
   writeFileSync(FILE, BLANK_GRANT);
   for (const flag of ["--dry-run", "--no-wait"])
     await expectCommand(
@@ -83,4 +83,5 @@ test("install warns of a blank list in a grant of --config, also in a dry run", 
       0,
       /^! --config: grants\[0\]\.namespaces has no value.* write \[\]/m,
     );
+  assert.match(JSON.stringify(east.objects.get("ConfigMap/causeway")), /namespaces: null/);
 });
