@@ -105,7 +105,7 @@ export class Clusterset {
       resolver: this,
       sizes: new SizeHistory(),
       importReports: { of: (cluster) => this.reports.get(cluster) },
-      syncedClusters: { hasSynced: (cluster) => this.complete.has(cluster) },
+      deletionGuard: { mayDeleteFrom: (cluster) => this.complete.has(cluster) },
       onExportsComplete: () => {
         this.published.push("complete");
         this.complete.add(EAST);

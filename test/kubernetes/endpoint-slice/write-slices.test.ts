@@ -77,7 +77,7 @@ async function reconcile(
     },
     waiters: { add: (key: string) => seen.awaited.push(key) },
     finalWrites: { add: ({ meta }: EndpointSliceObject) => seen.final.push(meta.name) },
-    syncedClusters: { hasSynced: () => isSynced },
+    deletionGuard: { mayDeleteFrom: () => isSynced },
     moved: new MovedSlices(new Pauses(new VirtualClock(), { add: () => {} })),
     altered: new AlteredContents(),
   } as unknown as SliceContext;
