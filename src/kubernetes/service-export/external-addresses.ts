@@ -1,6 +1,7 @@
 import { MAX_EXTERNAL_ADDRESSES } from "../../model/limits.ts";
 import { type Address, addressKey, isEndpointAddress, parseAddress } from "../../model/network/address.ts";
 import type { Endpoint, EndpointPort, ExternalAddresses, Port } from "../../model/record.ts";
+import { keepWithinCap } from "../../resolve/outputs/shared-cap.ts";
 import { hashText } from "../../resolve/selection/hash.ts";
 import type { NodeObject, ServiceExposure } from "../objects/types.ts";
 
@@ -72,8 +73,8 @@ export function readAddresses(texts: readonly string[]): readonly Address[] {
     const address = parseAddress(text);
     if (address !== undefined && isEndpointAddress(address)) byKey.set(addressKey(address), address);
   }
-  return [...byKey]
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .slice(0, MAX_EXTERNAL_ADDRESSES)
-    .map(([, address]) => address);
+  const sorted = [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, address]) => address);
+  // The IP families share the cap as clusters do. A load balancer that lists all nodes would otherwise lose its IPv6 addresses.
+  const placeOf = ({ family, address }: Address) => ({ cluster: family, key: address });
+  return keepWithinCap(sorted, MAX_EXTERNAL_ADDRESSES, placeOf, "");
 }

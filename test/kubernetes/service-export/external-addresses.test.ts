@@ -142,3 +142,12 @@ test("findExternalAddresses chooses between the external and the internal addres
   const node = makeNode("mixed", { addresses: ["172.18.0.3", "fd00::3"], external: ["2001:db8::3"] });
   assert.deepEqual(addressesOf(enter({}, [], {}, [node])), ["172.18.0.3", "2001:db8::3"]);
 });
+
+test("findExternalAddresses keeps both IP families of a load balancer with more than 16 addresses", () => {
+  const ingress = Array.from({ length: 20 }, (_, at) => [
+    { ip: `192.0.2.${at + 1}` },
+    { ip: `2001:db8::${at + 1}` },
+  ]);
+  const families = enter({ type: "LoadBalancer" }, ingress.flat())?.addresses.map(({ family }) => family);
+  assert.deepEqual(families, [...Array(8).fill("IPv4"), ...Array(8).fill("IPv6")]);
+});
