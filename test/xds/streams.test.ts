@@ -119,12 +119,13 @@ describe("Streams", () => {
   });
 
   test("limits streams, and frees them", () => {
-    const { connect } = setUp({ maxStreams: 2, maxStreamsPerSource: 1 });
+    const { connect, streams } = setUp({ maxStreams: 2, maxStreamsPerSource: 1 });
     const clients = ["10.0.0.1", "10.0.0.1", "10.0.0.2", "10.0.0.3"].map((address) => connect(address));
     assert.deepEqual(
       clients.map(({ end }) => end),
       ["", "Its address has 1 streams", "", "xds.maxStreams allows 2 streams"],
     );
+    assert.deepEqual(streams.report().refused, { tooManyStreams: 2 });
     clients[0]!.leave();
     assert.equal(connect().end, "");
   });
@@ -156,11 +157,12 @@ describe("Streams", () => {
   });
 
   test("limits the rate of requests of an address, also across streams", async () => {
-    const { clock, connect } = setUp({ requestBurstBytes: 10_000, requestBytesPerSecond: 1_000 });
+    const { clock, connect, streams } = setUp({ requestBurstBytes: 10_000, requestBytesPerSecond: 1_000 });
     const client = connect();
     for (let count = 0; count < 100; count += 1) client.send(new Uint8Array());
     assert.match(client.end, /too many requests/);
     assert.match(connect().end, /too many requests/);
+    assert.deepEqual(Object.keys(streams.report().refused), ["tooManyRequests"]);
     assert.equal(connect("10.0.0.2").end, "");
     await clock.advance(2_000);
     assert.equal(connect().end, "");

@@ -68,6 +68,20 @@ test("ClusterPropertyController restores changed and deleted ClusterProperties, 
   assert.deepEqual(fields(world.api.get(PROPERTIES, CLUSTERSET_PROPERTY)?.metadata).labels, { team: "a" });
 });
 
+test("ClusterPropertyController creates the ClusterProperties when their CRD is installed later", async () => {
+  await using world = World.create();
+  world.open({ keptProperties });
+  await world.clock.advance(100);
+  await world.kubernetes.synced();
+  world.begin();
+  world.controllers.membersChanged([OWN, HEARD]);
+  await world.settle(120_000);
+  assert.deepEqual(world.api.keys(PROPERTIES), []);
+  world.api.put(CRDS, { metadata: { name: PROPERTIES } });
+  await world.settle(120_000);
+  assert.deepEqual(world.api.keys(PROPERTIES), [CLUSTER_ID_PROPERTY, CLUSTERSET_PROPERTY]);
+});
+
 test("ClusterPropertyController writes nothing unless configured", async () => {
   await using world = await World.begun((api) => {
     api.put(CRDS, { metadata: { name: PROPERTIES } });

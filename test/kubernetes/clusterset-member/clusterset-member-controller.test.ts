@@ -533,6 +533,37 @@ test("ClusterSetMemberController shows that no cluster has joined under the name
   assert.deepEqual(conditionOf(world.api.get(MEMBERS, "wset"), "Joined"), {});
 });
 
+test("ClusterSetMemberController reports an object without a cluster that is older than the daemon, and keeps the known clusters current", async () => {
+  await using world = await World.begun((api) => api.put(MEMBERS, { metadata: { name: "wset" }, spec: {} }));
+  const members = [memberView(EAST, { head: HEAD }), WEST_VIEW];
+  for (const [views, known] of [
+    [members, /known clusters: east, west\./],
+    [[...members, memberView(NORTH)], /known clusters: east, north, west\./],
+  ] as const) {
+    world.controllers.membersChanged(views);
+    await world.settle(60_000);
+    assert.match(text(conditionOf(world.api.get(MEMBERS, "wset"), "Joined").message), known);
+  }
+});
+
+test("policyOf has the drain, maintenance and weight that a cluster announced before this daemon started", async () => {
+  const endsAt = "2030-01-01T00:00:00Z";
+  for (const [announced, expected] of [
+    [{ weight: 7 }, { weight: 7 }],
+    [{ state: "draining", reason: "upgrade" }, { duty: { kind: "draining", reason: "upgrade" } }],
+    [
+      { state: "maintenance", endsAt },
+      { duty: { kind: "maintenance", endsAtMs: Date.parse(endsAt), reason: "" } },
+    ],
+    [{ state: "unheard of", reason: "newer" }, {}],
+  ] as const) {
+    await using world = await World.start((api) =>
+      api.put(MEMBERS, { metadata: { name: "west" }, spec: {}, status: { announced } }),
+    );
+    assert.deepEqual(world.kubernetes.policyOf(WEST).announced, expected);
+  }
+});
+
 test("ClusterSetMemberController updates observedGeneration at once", async () => {
   await using world = await startWithMembers();
   await world.settle(60_000);

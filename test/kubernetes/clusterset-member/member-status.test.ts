@@ -87,3 +87,12 @@ test("memberStatus removes the last refusal after a revocation was withdrawn", (
     [true, false, true],
   );
 });
+
+test("memberStatus keeps a refusal of exports while the state of the cluster is unknown, as after a restart", () => {
+  const observed = {
+    lastRefusal: { reason: "NamespaceNotGranted", message: "", at: "2026-01-01T00:00:00Z" },
+  };
+  const isKept = (verdict: "unknown" | "connected") =>
+    memberStatus(memberView(WEST, { verdict }), observed, 0).lastRefusal !== undefined;
+  assert.deepEqual([isKept("unknown"), isKept("connected")], [true, false]);
+});

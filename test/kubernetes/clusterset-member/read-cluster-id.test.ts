@@ -2,12 +2,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
 import type { KubeClient } from "../../../src/kubernetes/client/client.ts";
-import { readClusterId } from "../../../src/kubernetes/clusterset-member/read-cluster-id.ts";
+import { CLUSTER_ID_PROPERTY } from "../../../src/kubernetes/clusterset-member/cluster-property-controller.ts";
+import {
+  clusterIdWarnings,
+  readClusterId,
+} from "../../../src/kubernetes/clusterset-member/read-cluster-id.ts";
 import { DaemonError } from "../../../src/model/errors.ts";
+import { EAST } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
+import { CRDS, World } from "../world.ts";
 
 type Answer = { readonly status: number; readonly body?: unknown } | Error;
 
+const PROPERTIES = "clusterproperties.about.k8s.io";
 const V1BETA1 = "/apis/about.k8s.io/v1beta1/clusterproperties/cluster.clusterset.k8s.io";
 const V1ALPHA1 = "/apis/about.k8s.io/v1alpha1/clusterproperties/cluster.clusterset.k8s.io";
 
@@ -81,4 +88,22 @@ test("readClusterId returns undefined when aborted", async () => {
   await clock.advance(10_000);
   stop.abort();
   assert.equal(await reading, undefined);
+});
+
+test("clusterIdWarnings warns only if the ClusterProperty no longer has the id in use", async () => {
+  await using world = await World.start((api) => api.put(CRDS, { metadata: { name: PROPERTIES } }));
+  const warningsWith = async (value: string | undefined) => {
+    if (value === undefined) world.api.remove(PROPERTIES, CLUSTER_ID_PROPERTY);
+    else world.api.put(PROPERTIES, { metadata: { name: CLUSTER_ID_PROPERTY }, spec: { value } });
+    await world.settle();
+    return clusterIdWarnings(EAST, world.kubernetes.local).map(
+      ({ reason, message }) => `${reason}: ${message}`,
+    );
+  };
+  assert.deepEqual(await warningsWith("east"), []);
+  assert.match(
+    (await warningsWith("west")).join(),
+    /^ClusterIdChanged: .* has the value "west", .* restore the value "east"$/,
+  );
+  assert.match((await warningsWith(undefined)).join(), /^ClusterIdChanged: The ClusterProperty is missing/);
 });

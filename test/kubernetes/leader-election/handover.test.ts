@@ -122,3 +122,27 @@ electionTest("does not wait longer for a dead leader because an annotation chang
   await scene.advance(1_500);
   assert.equal(b.elector.isLeader, true);
 });
+
+electionTest(
+  "trusts another leader only while that leader renews the Lease and has a session",
+  async (scene) => {
+    const [a, b] = [await start(scene, "a"), await start(scene, "b")];
+    assert.deepEqual([b.elector.hasReliableLeader, b.elector.disconnectedMs > 10_000], [false, true]);
+    b.contacts.isReplicaMissing = false;
+    await scene.advance(2_000);
+    assert.deepEqual([b.elector.hasReliableLeader, b.elector.disconnectedMs], [true, 0]);
+    assert.equal(a.elector.hasReliableLeader, false, "a leader has no other leader");
+    a.client.isDisconnected = true;
+    await scene.advance(3_500);
+    assert.deepEqual([b.elector.hasReliableLeader, b.elector.isLeader], [false, false]);
+  },
+);
+
+electionTest(
+  "reports the version of the Lease that it has seen last, against which caches are confirmed",
+  async (scene) => {
+    const [a, b] = [await start(scene, "a"), await start(scene, "b")];
+    const { resourceVersion } = fields(scene.api.get(LEASES, KEY)?.metadata);
+    assert.deepEqual([a.elector.watch.version, b.elector.watch.version], [resourceVersion, resourceVersion]);
+  },
+);
