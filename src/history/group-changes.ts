@@ -77,6 +77,7 @@ function toEntry({ changes, hasSeveralCauses }: Group): Entry {
   const namespaces = [...new Set(services.map(namespaceOf))];
   const others = hasSeveralCauses ? "; the others have various causes" : "";
   const note = changes.every((each) => each.message === message) ? "" : ` (for ${service}${others})`;
+  const unwritten = changes.flatMap((each) => each.unwrittenSinceMs ?? []);
   return {
     atMs,
     kind,
@@ -88,5 +89,6 @@ function toEntry({ changes, hasSeveralCauses }: Group): Entry {
     count: services.length,
     services: services.slice(0, MAX_NAMES),
     namespace: namespaces.length === 1 ? namespaces[0] : undefined,
+    unwrittenSinceMs: unwritten.length === changes.length ? Math.min(...unwritten) : undefined,
   };
 }

@@ -35,9 +35,11 @@ export function servicesText({ count, services, attached }: Entry, scope = "", m
   return `${attached ? "Service " : ""}${named.join(", ")}${more}`;
 }
 
-export function messageText({ kind, message, atMs, endMs = atMs, lasting, lastedMs }: ReportedEntry): string {
+export function messageText(entry: ReportedEntry): string {
+  const { kind, message, atMs, endMs = atMs, lasting, endUnknown, lastedMs } = entry;
   if (kind === "gap") return endMs > atMs ? `${message} for up to ${lengthText(endMs - atMs)}` : message;
   if (lasting) return `${message} (ongoing)`;
+  if (endUnknown) return `${message} (ended at an unknown time)`;
   return lastedMs === undefined ? message : `${message} (after ${lengthText(lastedMs)})`;
 }
 

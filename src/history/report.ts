@@ -72,12 +72,12 @@ function overlaps(name: string, scope = "*"): boolean {
 function addDurations(history: History, current: readonly Subject[]): readonly ReportedEntry[] {
   const { entries } = history;
   const last = new LastEntries();
-  const endsMs = new Map<Entry, number>();
+  const ends = new Map<Entry, Entry>();
   /** For an entry that continues or ends a state: when the first entry began that state. */
   const startsMs = new Map<Entry, number>();
   for (const entry of entries) {
     const ended = [...last.add(entry)].filter(beginsState);
-    for (const each of ended) endsMs.set(each, entry.atMs);
+    for (const each of ended) ends.set(each, entry);
     if (ended.length > 0)
       startsMs.set(entry, Math.max(...ended.map((each) => startsMs.get(each) ?? each.atMs)));
   }
@@ -86,7 +86,12 @@ function addDurations(history: History, current: readonly Subject[]): readonly R
     if (lasting.has(entry)) return { ...entry, lasting: true };
     const startMs = entry.level === "ok" ? startsMs.get(entry) : undefined;
     if (startMs !== undefined) return { ...entry, lastedMs: entry.atMs - startMs };
-    return { ...entry, endMs: endsMs.get(entry) ?? entry.endMs };
+    const end = ends.get(entry);
+    return {
+      ...entry,
+      endMs: end?.atMs ?? entry.endMs,
+      ...(end?.level === "unknown" && { endUnknown: true }),
+    };
   });
 }
 

@@ -14,15 +14,19 @@ const DETECTION_MS: ReadonlyMap<string | undefined, number> = new Map<ProblemCod
   ["NoSequencer", 25_000],
 ]);
 
-export function moveMessage(from: string, to: string, cause: string): string {
-  return `${MOVED} from ${from} to ${to}: ${cause}`;
+/** No such problem concerns an older move. */
+export const MAX_DETECTION_MS = Math.max(...DETECTION_MS.values());
+
+export function isWriteProblem({ code }: Pick<Entry, "code">): boolean {
+  return DETECTION_MS.has(code);
 }
 
 /** A move is recorded when it is decided. This corrects its message if writes to the Kubernetes API failed at that time. */
 export function markUnwrittenMoves(entries: readonly ReportedEntry[]): readonly ReportedEntry[] {
-  const failures = entries.filter((entry) => DETECTION_MS.has(entry.code) && beginsState(entry));
+  const failures = entries.filter((entry) => isWriteProblem(entry) && beginsState(entry));
   return entries.map((move) => {
-    const found = move.kind === "move" ? failures.filter((failure) => isDuring(move, failure)) : [];
+    const isMove = move.kind === "move" && move.message.startsWith(MOVED);
+    const found = isMove ? failures.filter((failure) => isDuring(move, failure)) : [];
     const message = correctMessage(move, found);
     return message === undefined ? move : { ...move, message, unwritten: true };
   });
@@ -30,11 +34,14 @@ export function markUnwrittenMoves(entries: readonly ReportedEntry[]): readonly 
 
 /** @returns undefined if none of the failures can concern a service of the move */
 function correctMessage(move: Entry, failures: readonly Entry[]): string | undefined {
-  const certain = failures.filter(
-    (failure) => failure.count === 0 || move.services.some((each) => affects(failure, move, each)),
+  // Version 0.10.0 did not record whether the moves before a failure of the whole cluster were written.
+  const certain = failures.filter((failure) =>
+    failure.count === 0
+      ? failure.unwrittenSinceMs !== undefined || failure.atMs <= move.atMs
+      : move.services.some((each) => affects(failure, move, each)),
   );
   if (certain.length === 0) {
-    const possible = failures.filter((failure) => mayAffect(failure, move));
+    const possible = failures.filter((failure) => failure.count === 0 || mayAffect(failure, move));
     if (possible.length === 0) return undefined;
     return `${move.message}. Writes to Kubernetes may have failed (${codesText(possible)})`;
   }
@@ -48,9 +55,10 @@ function codesText(failures: readonly Entry[]): string {
   return [...new Set(failures.map(({ code }) => code))].join(", ");
 }
 
-function isDuring(move: Entry, { code, atMs, endMs = atMs, lasting }: ReportedEntry): boolean {
+function isDuring(move: Entry, failure: ReportedEntry): boolean {
+  const { code, atMs, endMs = atMs, lasting, unwrittenSinceMs = atMs - DETECTION_MS.get(code)! } = failure;
   const isBeforeNextMove = atMs <= (move.endMs ?? Infinity);
-  return move.atMs >= atMs - DETECTION_MS.get(code)! && (lasting || move.atMs < endMs) && isBeforeNextMove;
+  return move.atMs >= unwrittenSinceMs && (lasting || move.atMs < endMs) && isBeforeNextMove;
 }
 
 function affects(failure: Entry, move: Entry, service: ServiceName): boolean {

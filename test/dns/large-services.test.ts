@@ -6,7 +6,6 @@ import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { Endpoint } from "../../src/model/record.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
 import { trafficOf } from "../../src/resolve/report/traffic.ts";
-import { findShift } from "../../src/resolve/report/traffic-shift.ts";
 import {
   EAST,
   makeEndpoint,
@@ -17,6 +16,7 @@ import {
   WEST,
   wishes,
 } from "../resolve/builders.ts";
+import { shiftBetween } from "../resolve/report/shifts.ts";
 import { InProcess } from "./in-process.ts";
 
 const NAME = "cart.shop.svc.clusterset.local";
@@ -88,12 +88,12 @@ test("a preferred tier fills an answer first, and reports give the shares of wha
   }
 });
 
-test("a move of traffic that the cap causes is reported with that cause", () => {
+test("a move of traffic at the cap names the pods that fill the name", () => {
   const [open, full] = [999, 1_000].map((east) =>
     headless(pods(1, east), pods(2, 300), { failover: wishes({ rules: EAST_FIRST }) }),
   );
-  assert.match(findShift(open!, full!)!.cause, /fill the name, which has no room for those of west$/);
-  assert.equal(findShift(full!, open!)!.cause, "the name has room for addresses of west again");
+  assert.equal(shiftBetween(open!, full!)!.cause, "east has 1000 of 1000 endpoints ready");
+  assert.equal(shiftBetween(full!, open!)!.cause, "east has 999 of 999 endpoints ready");
 });
 
 test("clusters share an SRV answer that exceeds a message with fewer than 1,000 pods", () => {

@@ -54,8 +54,14 @@ test("a failed write is also reported for a service that large entries do not li
     level: "critical",
     message: "",
     atMs: 5_000,
+    unwrittenSinceMs: 0,
   };
   const refusals = many(0, "warning").map(({ service }) => ({ ...outage, code: "ImportRefused", service }));
+  const ofRelease = { ...outage, unwrittenSinceMs: undefined };
+  assert.match(
+    messageOf([...many(0, "warning"), ofRelease]),
+    /^Traffic moved.*may have failed \(ApiUnavailable/,
+  );
   assert.match(messageOf([...many(0, "warning"), outage]), /should have moved.*ApiUnavailable/);
   for (const moves of [many(0, "warning"), [change(scope, 0)]]) {
     assert.match(messageOf([...moves, ...refusals]), /may have failed \(ImportRefused/);

@@ -10,7 +10,6 @@ import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
 import { weighEndpoints } from "../../src/resolve/outputs/weighted-endpoints.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
 import { reportPolicy } from "../../src/resolve/report/policy-status.ts";
-import { findShift } from "../../src/resolve/report/traffic-shift.ts";
 import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts";
 import { withReachableEndpoints } from "../../src/resolve/selection/cross-network.ts";
 import * as fc from "../support/fast-check.ts";
@@ -32,6 +31,7 @@ import {
   wishes,
 } from "./builders.ts";
 import { reachOf } from "./reach.ts";
+import { shiftBetween } from "./report/shifts.ts";
 
 const CLUSTERS = [EAST, WEST, NORTH];
 const ONE_TIER = { tiers: [{ kind: "clusters", clusters: CLUSTERS }] } as const;
@@ -359,24 +359,18 @@ test("a policy reports a standby that could not take over", () => {
   );
 });
 
-test("a log line gives the plan's reason for a cluster whose share became too small, or large enough", () => {
+test("a log line names the scaling that makes the share of a cluster too small, or large enough", () => {
   const [small, large] = [20, 2].map((count) =>
     withPolicy([pods(EAST, 2), behind(pods(WEST, count), 1)], ONE_TIER),
   );
-  assert.match(
-    findShift(large!, small!)!.cause,
-    /^east should receive 9 % of the traffic, and would receive more/,
-  );
-  assert.equal(
-    findShift(small!, large!)!.cause,
-    "the ready pods have changed, so east should now receive 50 % of the traffic",
-  );
+  assert.equal(shiftBetween(large!, small!)!.cause, "west has 20 of 20 endpoints ready");
+  assert.equal(shiftBetween(small!, large!)!.cause, "west has 2 of 2 endpoints ready");
 });
 
 test("a log line does not say that a cluster has recovered when another one has failed", () => {
   const rules = { ...IN_ORDER, mode: "activePassive", minReady: 2 } as const;
   const [before, after] = [2, 0].map((ready) => withPolicy([pods(EAST, 1, 2), pods(WEST, ready, 2)], rules));
-  assert.equal(findShift(before!, after!)!.cause, "west has 0 of 2 endpoints ready");
+  assert.equal(shiftBetween(before!, after!)!.cause, "west has 0 of 2 endpoints ready");
 });
 
 for (const [failure, facts] of [

@@ -1,78 +1,120 @@
-/** Words moves and promotions for the history, and tells a failover from a planned move and from a return. */
-import type { Level, State } from "../../history/entry.ts";
-import { moveMessage } from "../../history/unwritten-moves.ts";
+import { type Change, type Entry, type Level, type Subject, subjectKey } from "../../history/entry.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
-import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
-import { whyUnused } from "../../resolve/report/availability.ts";
-import { findPolicyChanges, findTermChange, isRestricted } from "../../resolve/report/policy-changes.ts";
-import { destinationOf, hasMoved, servedDestinationOf, trafficOf } from "../../resolve/report/traffic.ts";
-import type { Shift } from "../../resolve/report/traffic-shift.ts";
-import { partOf, routesOf } from "../../resolve/traffic/routes.ts";
-import { listText } from "../../text/printable.ts";
+import { type Cause, causesText, moveText } from "../../resolve/report/moves/causes.ts";
+import { isDown, listDisplaced } from "../../resolve/report/moves/port-route.ts";
+import type { Shift } from "../../resolve/report/moves/traffic-shift.ts";
 
-export function describeMove(shift: Shift, before: ImportedService, after: ImportedService): State {
-  const message = moveMessage(shift.from, shift.to, shift.cause);
-  return { kind: "move", service: after.service, level: levelOf(shift, before, after), message };
+export type Move = Pick<Shift, "from" | "to" | "causes" | "port"> & { readonly isToNothing: boolean };
+
+export interface ObservedChange extends Change {
+  /** A move that is no failure. It ends a failure that another process has stored, if there is one. */
+  readonly mayEndFailure?: boolean;
 }
 
-function levelOf({ direction }: Shift, before: ImportedService, after: ImportedService): Level {
-  if (direction === "nothing") return "critical";
-  if (direction === "back")
-    return isOnStandby(after) && !after.clusters.some(isRestricted) ? "warning" : "ok";
-  return findPolicyChanges(before, after).length === 0 && mayBeFailedOver(after) ? "warning" : "info";
+/** Traffic that failures keep from where it belongs. */
+interface Failover {
+  readonly subject: Subject;
+  readonly port: string | undefined;
+  /** The clusters that have failed. Others can lack traffic without a failure, for example before their first deployment. */
+  readonly failed: readonly ClusterId[];
 }
 
-export function describePromotion(before: ImportedService, after: ImportedService): State | undefined {
-  const message = findTermChange(before, after);
-  return message === undefined
-    ? undefined
-    : { kind: "promotion", service: after.service, level: "info", message };
+const OVER = "The failover is over";
+
+/** Words the moves of imports and attached Services, and decides whether each is a failure, its end, or a planned change. */
+export class Moves {
+  readonly #record: (change: ObservedChange) => void;
+  /** By {@link subjectKey}. */
+  readonly #failovers = new Map<string, Failover>();
+
+  constructor(record: (change: ObservedChange) => void) {
+    this.#record = record;
+  }
+
+  listFailedOver(): readonly Subject[] {
+    return Array.from(this.#failovers.values(), ({ subject }) => subject);
+  }
+
+  isFailedOver(subject: Subject): boolean {
+    return this.#failovers.has(subjectKey(subject));
+  }
+
+  moved(subject: Subject, move: Move, after: ImportedService, atMs: number): void {
+    const { from, to, causes, port, isToNothing } = move;
+    const old = this.#failovers.get(subjectKey(subject));
+    const failures = causes.filter(({ meaning }) => meaning === "failure");
+    const continuing = old && keepDisplaced(old, after);
+    const failed = [
+      ...new Set([...(continuing?.failed ?? []), ...failures.flatMap((each) => each.cluster ?? [])]),
+    ];
+    const isNew = failures.length > 0 || isToNothing || isDown(after, port);
+    let level: Level = old === undefined ? "info" : "ok";
+    if (isNew || continuing) {
+      level = isToNothing ? "critical" : "warning";
+      this.#failovers.set(subjectKey(subject), { subject, port: isNew ? port : old?.port, failed });
+    } else this.#failovers.delete(subjectKey(subject));
+    const note = continuing && !isNew ? "; the failover continues" : "";
+    const message = moveText(from, to, causes) + note;
+    this.#record({ ...subject, level, message, atMs, mayEndFailure: level === "info" });
+  }
+
+  /**
+   * A failover can end without a move, for example if a person promotes the cluster that has taken over.
+   * @param findCauses lists all that has changed
+   */
+  changed(subject: Subject, after: ImportedService, atMs: number, findCauses: () => readonly Cause[]): void {
+    const old = this.#failovers.get(subjectKey(subject));
+    if (old === undefined) return;
+    const continuing = keepDisplaced(old, after);
+    if (continuing) {
+      this.#failovers.set(subjectKey(subject), continuing);
+      return;
+    }
+    this.#failovers.delete(subjectKey(subject));
+    const causes = findCauses().filter(
+      ({ cluster, meaning }) =>
+        meaning !== "failure" && (cluster === undefined || old.failed.includes(cluster)),
+    );
+    const message = causes.length === 0 ? OVER : `${OVER}: ${causesText(causes)}`;
+    this.#record({ ...subject, level: "ok", message, atMs });
+  }
+
+  /** Records the end of an import or an attachment, which also ends its failover. */
+  ended(
+    subject: Subject,
+    atMs: number,
+    message = `No longer ${subject.attached ? "attached" : "imported"}`,
+  ): void {
+    this.#failovers.delete(subjectKey(subject));
+    this.#record({ ...subject, level: "info", message, atMs });
+  }
+
+  /** Takes over a failover that another process has stored. If it is over, this process has not seen its end. */
+  inherit(subject: Subject, { message }: Entry, imported: ImportedService | undefined, atMs: number): void {
+    if (this.isFailedOver(subject)) return;
+    const words = new Set(message.split(/[\s,:;()]+/));
+    // A cluster without any endpoint may never have had one, so it counts only if the entry names it.
+    const failed = (imported?.clusters ?? [])
+      .filter(({ cluster, endpoints }) => words.has(cluster) || endpoints.length > 0)
+      .map(({ cluster }) => cluster);
+    const continuing =
+      imported?.namespaceExists && keepDisplaced({ subject, port: undefined, failed }, imported);
+    if (continuing) this.#failovers.set(subjectKey(subject), continuing);
+    else
+      this.#record({
+        ...subject,
+        level: "unknown",
+        message: `${OVER}, and the time of its end is unknown`,
+        atMs,
+      });
+  }
 }
 
-/** @param view the endpoints of the attached Service after the change */
-export function describeAttachedMove(
-  before: AttachmentReport,
-  after: AttachmentReport,
-  view: ImportedService,
-): State | undefined {
-  const [was, is] = [targetsOf(before), targetsOf(after)];
-  if (!before.attached || before.import !== after.import || was.join() === is.join()) return undefined;
-  const lost = view.clusters.filter(({ cluster }) => was.includes(cluster) && !is.includes(cluster));
-  const failed = lost.filter(({ cluster }) => !hasReadyEndpoints(view, cluster));
-  const gained = is.filter((cluster) => !was.includes(cluster));
-  const isAway = failed.length > 0 || isOnStandby(view) || (gained.length === 0 && hasMoved(view));
-  const cause =
-    trafficOf(view).because ||
-    failed.map((exporter) => whyUnused(view, exporter)).join("; ") ||
-    (gained.length > 0 ? `${listText(gained)} can be used` : "the others are no longer exported or needed");
-  let level: Level = "ok";
-  if (is.length === 0) level = "critical";
-  else if (isAway) level = lost.some(isRestricted) ? "info" : "warning";
-  else if (servedDestinationOf(view) === "shared" && !after.returning) level = "info";
-  const message = moveMessage(listText(was) || "nothing", listText(is) || "nothing", cause);
-  return { kind: "move", attached: true, service: after.service, level, message };
-}
-
-/** False if the traffic goes where it would go without any failure. */
-export function mayBeFailedOver(imported: ImportedService | undefined): boolean {
-  if (!imported?.namespaceExists) return false;
-  return (
-    hasMoved(imported) ||
-    destinationOf(imported) !== "nearest" ||
-    imported.clusters.some(({ cluster }) => !hasReadyEndpoints(imported, cluster))
-  );
-}
-
-function isOnStandby(imported: ImportedService): boolean {
-  const destination = servedDestinationOf(imported);
-  return destination === "further" || destination === "last_resort";
-}
-
-function hasReadyEndpoints(imported: ImportedService, cluster: ClusterId): boolean {
-  return (partOf(routesOf(imported), cluster)?.ready ?? 0) > 0;
-}
-
-function targetsOf({ shares }: AttachmentReport): readonly string[] {
-  return shares.map(({ cluster }) => cluster).sort();
+/** @returns undefined if the failover is over */
+function keepDisplaced(failover: Failover, imported: ImportedService): Failover | undefined {
+  const { port } = failover;
+  const displaced = listDisplaced(imported, port);
+  const failed = failover.failed.filter((cluster) => displaced.includes(cluster));
+  return failed.length > 0 || isDown(imported, port) ? { ...failover, failed } : undefined;
 }

@@ -28,6 +28,8 @@ export interface Span extends Period {
   /** For example `unreachable`. */
   readonly state: string;
   readonly isLasting: boolean;
+  /** It ended at an unknown time before `toMs`. */
+  readonly endUnknown?: true | undefined;
   /** The clusters that recorded it. */
   readonly seenIn: readonly string[];
 }
@@ -45,6 +47,7 @@ export function findSpans(histories: readonly HistoryDocument[], nowMs: number):
         ...last,
         toMs: Math.max(last.toMs, span.toMs),
         isLasting: last.isLasting || span.isLasting,
+        ...(span.endUnknown && { endUnknown: true }),
         seenIn: [...new Set([...last.seenIn, ...span.seenIn])].sort(),
       };
   }
@@ -100,6 +103,7 @@ function spansOf(
         fromMs: atMs,
         toMs: ownEndMs ?? (lasting ? nowMs : endMs),
         isLasting: lasting && ownEndMs === undefined,
+        ...(entry.endUnknown && { endUnknown: true }),
         seenIn: [cluster],
       });
     }

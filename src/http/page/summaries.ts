@@ -33,6 +33,7 @@ function toSummary(spans: readonly Span[]): Summary {
     ...spans.at(-1)!,
     fromMs: spans[0]!.fromMs,
     seenIn: [...new Set(spans.flatMap(({ seenIn }) => seenIn))].sort(),
+    ...(spans.some(({ endUnknown }) => endUnknown) && { endUnknown: true }),
     count: spans.length,
     totalMs: spans.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0),
   };

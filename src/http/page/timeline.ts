@@ -99,7 +99,11 @@ export function buildTimeline(histories: readonly HistoryDocument[], range: stri
 }
 
 function withTexts<T extends Span>(span: T, lengthMs: number = span.toMs - span.fromMs): T & Texts {
-  return { ...span, label: labelOf(span), length: lengthText(lengthMs) };
+  return {
+    ...span,
+    label: labelOf(span),
+    length: `${span.endUnknown ? "up to " : ""}${lengthText(lengthMs)}`,
+  };
 }
 
 /** Each critical state can be a headline, and otherwise only the worst state of a lane. */

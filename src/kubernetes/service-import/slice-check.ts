@@ -50,6 +50,11 @@ export class SliceCheck implements Disposable {
       .some(({ isHarmful }) => isHarmful);
   }
 
+  /** Whether the objects of an import have all its endpoints, and no others. */
+  isWritten(imported: ImportedService): boolean {
+    return this.#compare(imported).size === 0;
+  }
+
   warnings(): readonly ClusterWarning[] {
     return this.#differences.warnings();
   }

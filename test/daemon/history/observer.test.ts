@@ -13,13 +13,13 @@ test("the history has a lost peer, the move that it causes, and their ends", asy
   await east.pass(73);
   assert.deepEqual(await east.lines({ sinceSeconds: 10 }), [
     "! west is unreachable (ongoing)",
-    "! shop/cart: Traffic moved from east, west to east: west has been unreachable since TIME (ongoing)",
+    "! shop/cart: Traffic moved from east, west to east: west is unreachable (ongoing)",
   ]);
   east.setWest({ verdict: "connected" });
   await east.pass(20);
   assert.deepEqual((await east.lines()).slice(2), [
     "✓ west is reachable again (after 1 min 13 s)",
-    "✓ shop/cart: Traffic moved from east to east, west: west has recovered (after 1 min 13 s)",
+    "✓ shop/cart: Traffic moved from east to east, west: west is reachable again (after 1 min 13 s)",
   ]);
   assert.deepEqual(await east.lines({ sinceSeconds: 10 }), []);
 });
@@ -121,7 +121,10 @@ test("a failover is over when the failed export is deleted", async () => {
   await east.pass(20);
   east.api.remove(EXPORTS, CART);
   await east.pass(30);
-  assert.match((await east.lines()).at(-1)!, /^✓ shop\/cart: The failover is over/);
+  assert.match(
+    (await east.lines()).at(-1)!,
+    /^✓ shop\/cart: The failover is over: east no longer exports it/,
+  );
 });
 
 test("a bug in the history stops only the history", async () => {

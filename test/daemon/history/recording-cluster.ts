@@ -23,6 +23,14 @@ export interface Process {
   readonly leaseAnnotations: Map<string, string>;
 }
 
+interface West {
+  readonly verdict: PeerState;
+  readonly isExported: boolean;
+  readonly isReady: boolean;
+  readonly isNodeDown?: true;
+  readonly record: Partial<ServiceRecord>;
+}
+
 /** The replicas of east, with the real pipeline and recorder on a virtual clock. East and west export `shop/cart`. */
 export class RecordingCluster implements AsyncDisposable {
   readonly clock = new VirtualClock();
@@ -33,11 +41,7 @@ export class RecordingCluster implements AsyncDisposable {
   readonly #processes = new Set<Process>();
   readonly #lease = { spec: { holderIdentity: 0 }, meta: { annotations: {} } };
   #leader: Process | undefined;
-  #west: { verdict: PeerState; isReady: boolean; record: Partial<ServiceRecord> } = {
-    verdict: "connected",
-    isReady: true,
-    record: {},
-  };
+  readonly #west: West = { verdict: "connected", isExported: true, isReady: true, record: {} };
 
   constructor() {
     this.api.put("namespaces", { metadata: { name: "causeway-system" } });
@@ -104,11 +108,14 @@ export class RecordingCluster implements AsyncDisposable {
     await process.daemon[Symbol.asyncDispose]();
   }
 
-  setWest(changes: { verdict?: PeerState; isReady?: boolean; record?: Partial<ServiceRecord> }): void {
-    const { verdict, isReady, record } = Object.assign(this.#west, changes);
-    const log = logOf(memberRecord(WEST), [
-      makeState(WEST, record, isReady ? [makeEndpoint("10.2.0.1")] : []),
-    ]);
+  setWest(changes: Partial<West>): void {
+    const { verdict, isExported, isReady, isNodeDown, record } = Object.assign(this.#west, changes);
+    const state = makeState(
+      WEST,
+      record,
+      isReady ? [{ ...makeEndpoint("10.2.0.1"), ...(isNodeDown && { isNodeDown }) }] : [],
+    );
+    const log = logOf(memberRecord(WEST), isExported ? [state] : []);
     for (const { daemon } of this.#processes) {
       daemon.gossip.receive(log);
       daemon.gossip.setMembers(

@@ -49,6 +49,7 @@ function open() {
     groupedLog: new GroupedLog({ log: pino({ level: "info" }, { write }), clock, signal }),
     clock,
     shifts,
+    whyAbsent: () => "deleted",
     limiter: { hasUrgentKeys: false },
     events: {
       warn: (_service, reason, message) => events.push(`Warning ${reason}: ${message}`),
@@ -83,7 +84,7 @@ test("ResolutionLog logs an error when a service has no endpoint left, and its r
   assert.deepEqual(lines, ["error traffic moved nothing", "info traffic moved back"]);
   assert.deepEqual(events, [
     "Warning Traffic moved from west to nothing: west has 0 of 2 endpoints ready",
-    "Normal Traffic moved from nothing to west: endpoints are ready",
+    "Normal Traffic moved from nothing to west: west has 2 of 2 endpoints ready",
   ]);
 });
 
@@ -96,7 +97,7 @@ test("ResolutionLog reports and counts a failed cluster and its recovery without
   assert.deepEqual(lines, ["warn traffic moved away", "info traffic moved back"]);
   assert.deepEqual(events, [
     "Warning Traffic moved from east, west to east: west has 0 of 2 endpoints ready",
-    "Normal Traffic moved from east to east, west: west has recovered",
+    "Normal Traffic moved from east to east, west: west has 2 of 2 endpoints ready",
   ]);
   assert.deepEqual(Object.fromEntries(shifts), { away: 1, back: 1 });
 });
@@ -145,11 +146,11 @@ test("ResolutionLog reports that tiers share traffic after 30 s, and when that e
   change(half);
   await clock.advance(31_000);
   const shared = "own cluster 50 %, west (other clusters, distance not measured) 50 %";
-  const begun = `Warning Traffic moved from own cluster to ${shared}: east (own cluster) has 1 of 2 endpoints ready`;
+  const begun = `Warning Traffic moved from own cluster to ${shared}: east has 1 of 2 endpoints ready`;
   assert.deepEqual(events, [begun]);
   change(full);
   assert.deepEqual(events.slice(1), [
-    `Normal Traffic moved from ${shared} to own cluster: enough of its endpoints are ready again`,
+    `Normal Traffic moved from ${shared} to own cluster: east has 2 of 2 endpoints ready`,
   ]);
   await clock.advance(1_000);
   assert.deepEqual(lines, ["warn traffic moved away", "info traffic moved back"]);
@@ -179,6 +180,7 @@ test("ResolutionLog reports an exporter that removes an IP family from the impor
   const states = [[dual], [dual, single], [dual]].map((exported) => resolve(exported, { clusterIps }));
   assert.deepEqual((await record(...states)).events, [
     "Warning IPFamilyLost: IPv6 is left out, because cluster west exports the service without it",
+    "Warning Traffic moved from east, west to east: west no longer exports it",
   ]);
   const { ready } = desiredImport(states[1]!).status;
   assert.deepEqual([ready.status, ready.message.slice(0, 16)], ["True", "IPv6 is left out"]);

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { endpointsCondition } from "../../../src/resolve/report/endpoints-condition.ts";
-import { findShift } from "../../../src/resolve/report/traffic-shift.ts";
 import * as fc from "../../support/fast-check.ts";
 import {
   clusterFacts,
@@ -17,6 +16,7 @@ import {
   wishes,
 } from "../builders.ts";
 import { reachOf } from "../reach.ts";
+import { shiftBetween } from "./shifts.ts";
 
 const LOCAL = { internalTrafficPolicy: "Local" } as const;
 const READY = makeEndpoint("10.2.0.1");
@@ -63,7 +63,7 @@ test("endpointsCondition is True if clients reach an endpoint, else False with t
   );
 });
 
-test("findShift always has a cause", () => {
+test("findShift compares any two results, and finds no move between equal ones", () => {
   fc.assert(
     fc.property(
       exportStates,
@@ -74,9 +74,9 @@ test("findShift always has a cause", () => {
       (a, b, was, is, hasPolicy) => {
         const failover = wishes(hasPolicy ? { rules: {} } : {});
         const [before, after] = [resolve(a, { facts: was, failover }), resolve(b, { facts: is, failover })];
-        const shift = findShift(before, after);
-        if (shift !== undefined) for (const text of Object.values(shift)) assert.notEqual(text, "");
-        assert.equal(findShift(after, after), undefined);
+        const shift = shiftBetween(before, after);
+        if (shift !== undefined) assert.ok(shift.from !== "" && shift.to !== "");
+        assert.equal(shiftBetween(after, after), undefined);
       },
     ),
   );

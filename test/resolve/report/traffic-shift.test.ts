@@ -3,7 +3,6 @@ import { test } from "node:test";
 import type { FailoverRules, TierRule } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
-import { describeSharing, findRecovery, findShift } from "../../../src/resolve/report/traffic-shift.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
 import {
   EAST,
@@ -19,6 +18,7 @@ import {
   wishes,
 } from "../builders.ts";
 import { following, promotionOf } from "../term-builders.ts";
+import { shiftBetween } from "./shifts.ts";
 
 /** A service with two endpoints in each cluster, of which the given numbers are ready. */
 function cart(eastReady: number, westReady: number, hasPolicy = true): ImportedService {
@@ -30,20 +30,20 @@ function cart(eastReady: number, westReady: number, hasPolicy = true): ImportedS
 }
 
 test("findShift reports traffic that moves away, and why", () => {
-  assert.deepEqual(findShift(cart(2, 2), cart(0, 2)), {
+  assert.deepEqual(shiftBetween(cart(2, 2), cart(0, 2)), {
     direction: "away",
     from: "own cluster",
     to: "west (same region)",
-    cause: "east (own cluster) has 0 of 2 endpoints ready",
+    cause: "east has 0 of 2 endpoints ready",
   });
 });
 
 test("findShift reports traffic that returns", () => {
-  assert.deepEqual(findShift(cart(0, 2), cart(2, 2)), {
+  assert.deepEqual(shiftBetween(cart(0, 2), cart(2, 2)), {
     direction: "back",
     from: "west (same region)",
     to: "own cluster",
-    cause: "east has recovered",
+    cause: "east has 2 of 2 endpoints ready",
   });
 });
 
@@ -53,31 +53,30 @@ test("findShift reports a change of the order only, for example by round trip", 
     const facts = [makeFacts(WEST, { rttBand }), makeFacts(NORTH, { rttBand: 3 })];
     return resolve(states, { facts, failover: wishes({ rules: {} }) });
   });
-  const { direction, cause } = findShift(before!, after!) ?? {};
+  const { direction, cause } = shiftBetween(before!, after!) ?? {};
   assert.deepEqual([direction, cause], ["back", "the order of clusters changed"]);
 });
 
 test("findShift reports a service without endpoints, and its recovery", () => {
   for (const hasPolicy of [true, false]) {
-    const gone = findShift(cart(2, 0, hasPolicy), cart(0, 0, hasPolicy));
+    const gone = shiftBetween(cart(2, 0, hasPolicy), cart(0, 0, hasPolicy));
     const from = hasPolicy ? "own cluster" : "east";
-    const cause = "east has 0 of 2 endpoints ready; west has 0 of 2 endpoints ready";
+    const cause = "east has 0 of 2 endpoints ready";
     assert.deepEqual(gone, { direction: "nothing", from, to: "nothing", cause });
-    const back = findShift(cart(0, 0, hasPolicy), cart(0, 1, hasPolicy));
+    const back = shiftBetween(cart(0, 0, hasPolicy), cart(0, 1, hasPolicy));
     assert.deepEqual([back?.direction, back?.from], ["back", "nothing"]);
   }
 });
 
 test("findShift reports a new policy that excludes all clusters", () => {
   const only = { tiers: [{ kind: "clusters", clusters: [NORTH] }], after: "nothing" } as const;
-  const left = resolve([makeState(WEST, {}, [makeEndpoint("10.2.0.1")])], {
-    failover: wishes({ rules: only }),
-  });
-  assert.deepEqual(findShift(cart(0, 2, false), left), {
+  const states = [makeState(WEST, {}, [makeEndpoint("10.2.0.1")])];
+  const left = resolve(states, { failover: wishes({ rules: only }) });
+  assert.deepEqual(shiftBetween(resolve(states), left), {
     direction: "nothing",
     from: "west",
     to: "nothing",
-    cause: "FailoverPolicy cart has no tier for west",
+    cause: "FailoverPolicy cart applies now",
   });
 });
 
@@ -87,10 +86,10 @@ test("findShift reports a change of both IP families once", () => {
     const states = [makeState(EAST, { ipFamilies: ["IPv4", "IPv6"] }, endpoints)];
     return resolve(states, { clusterIps: ["10.96.0.7", "fd96::7"], failover: wishes({ rules: {} }) });
   };
-  assert.equal(findShift(dual(4, 6), dual(6)), undefined);
-  assert.equal(findShift(dual(6), dual())?.direction, "nothing");
-  assert.equal(findShift(dual(), dual(4))?.direction, "back");
-  assert.equal(findShift(dual(4), dual(4, 6)), undefined);
+  assert.equal(shiftBetween(dual(4, 6), dual(6)), undefined);
+  assert.equal(shiftBetween(dual(6), dual())?.direction, "nothing");
+  assert.equal(shiftBetween(dual(), dual(4))?.direction, "back");
+  assert.equal(shiftBetween(dual(4), dual(4, 6)), undefined);
 });
 
 test("findShift names all clusters before and after when one fails in one IP family after the other", () => {
@@ -104,10 +103,10 @@ test("findShift names all clusters before and after when one fails in one IP fam
     ];
     return resolve(states, { self: NORTH, clusterIps: ["10.96.0.7", "fd96::7"] });
   };
-  assert.equal(findShift(dual(4, 6), dual(6)), undefined);
-  const { from, to } = findShift(dual(6), dual()) ?? {};
+  assert.equal(shiftBetween(dual(4, 6), dual(6)), undefined);
+  const { from, to } = shiftBetween(dual(6), dual()) ?? {};
   assert.deepEqual([from, to], ["east, west", "west"]);
-  const back = findShift(dual(), dual(6));
+  const back = shiftBetween(dual(), dual(6));
   assert.deepEqual([back?.from, back?.to], ["west", "east, west"]);
 });
 
@@ -121,11 +120,11 @@ test("findShift explains why nearer clusters are not used", () => {
     return resolve(from, { facts, failover: wishes({ rules: {} }) });
   };
   const draining = seen({ restriction: { kind: "draining", by: "itself", reason: "" } });
-  const shift = findShift(seen({}), draining);
+  const shift = shiftBetween(seen({}), draining);
   assert.deepEqual([shift?.direction, shift?.to], ["away", "last resort: east (draining)"]);
   const drains = "is draining (set by that cluster)";
   assert.equal(shift?.cause, `east ${drains}; west ${drains}`);
-  const ended = findShift(seen({}), seen({}, states.slice(1)));
+  const ended = shiftBetween(seen({}), seen({}, states.slice(1)));
   assert.deepEqual([ended?.direction, ended?.cause], ["away", "east no longer exports it"]);
 });
 
@@ -136,7 +135,7 @@ test("findShift ignores a cluster that only changes its tier", () => {
       failover: wishes({ rules: {} }),
     });
   assert.notDeepEqual(seen(3).failover?.routes[0]?.active, seen(2).failover?.routes[0]?.active);
-  assert.equal(findShift(seen(3), seen(2)), undefined);
+  assert.equal(shiftBetween(seen(3), seen(2)), undefined);
 });
 
 /** A service with one endpoint in east and one in west, as north resolves it. */
@@ -206,35 +205,35 @@ const DECISIONS: readonly {
   {
     title: "the end of a drain",
     states: [seenFromNorth(undefined, DRAINS), seenFromNorth(undefined)],
-    reported: "back from east to east, west: west is back in use",
+    reported: "back from east to east, west: west is no longer drained",
   },
 ];
 
 for (const { title, states, reported } of DECISIONS) {
   test(`findShift reports ${title}`, () => {
-    const { direction, from, to, cause } = findShift(...states) ?? {};
+    const { direction, from, to, cause } = shiftBetween(...states) ?? {};
     assert.equal(`${direction} from ${from} to ${to}: ${cause}`, reported);
   });
 }
 
 /** Reasons why west gets no traffic, and the message when it gets traffic again. */
 const TAKEN_OUT: readonly { readonly by: string; readonly facts: ClusterFacts; readonly end: string }[] = [
-  { by: "a drain", facts: DRAINS[0]!, end: "west is back in use" },
+  { by: "a drain", facts: DRAINS[0]!, end: "west is no longer drained" },
   {
     by: "maintenance",
     facts: makeFacts(WEST, { restriction: { kind: "maintenance", by: "us", reason: "" } }),
-    end: "west is back in use",
+    end: "west is no longer drained",
   },
   { by: "weight 0", facts: makeFacts(WEST, { weight: 0 }), end: "west has weight 100" },
-  { by: "silence", facts: silentFor(WEST, MINUTE_MS), end: "west has recovered" },
+  { by: "silence", facts: silentFor(WEST, MINUTE_MS), end: "west is reachable again" },
 ];
 
 for (const { by, facts, end } of TAKEN_OUT) {
   test(`findShift reports ${by} as away, and its end as back`, () => {
     for (const tiers of NO_TIERS) {
       const [all, fewer] = [seenFromNorth(tiers), seenFromNorth(tiers, [facts])];
-      assert.equal(findShift(all, fewer)?.direction, "away");
-      const { direction, cause } = findShift(fewer, all) ?? {};
+      assert.equal(shiftBetween(all, fewer)?.direction, "away");
+      const { direction, cause } = shiftBetween(fewer, all) ?? {};
       assert.deepEqual([direction, cause], ["back", end]);
     }
   });
@@ -246,7 +245,7 @@ test("findShift reports the end of a drain as back, even of a distant cluster", 
     return { ...makeState(cluster, {}, [makeEndpoint(`10.${at}.0.1`)]), version };
   });
   const seen = (facts: readonly ClusterFacts[]) => resolve(states, { facts });
-  assert.equal(findShift(seen(DRAINS), seen([]))?.direction, "back");
+  assert.equal(shiftBetween(seen(DRAINS), seen([]))?.direction, "back");
 });
 
 test("findShift reports each failure of a service without a policy, until only an unreachable cluster is left", () => {
@@ -257,25 +256,30 @@ test("findShift reports each failure of a service without a policy, until only a
   };
   const silent = [silentFor(WEST, MINUTE_MS)];
   const steps = [seen(true), seen(true, silent), seen(false, silent), seen(true, silent), seen(true)];
-  const since = "west has been unreachable since 2026-10-31T23:59:00Z";
+  const since = "west is unreachable";
   const found = steps.slice(1).map((step, at) => {
-    const { direction, from, to, cause } = findShift(steps[at]!, step) ?? {};
+    const { direction, from, to, cause } = shiftBetween(steps[at]!, step) ?? {};
     return `${direction} from ${from} to ${to}: ${cause}`;
   });
   assert.deepEqual(found, [
     `away from east, west to east: ${since}`,
-    `away from east to last resort: west (unreachable): east has no endpoints; ${since}`,
-    "back from last resort: west (unreachable) to east: east has recovered",
-    "back from east to east, west: west has recovered",
+    `away from east to last resort: west (unreachable): east has no endpoints`,
+    "back from last resort: west (unreachable) to east: east has 1 of 1 endpoints ready",
+    "back from east to east, west: west is reachable again",
   ]);
 });
 
-test("findShift ignores exports that begin or end", () => {
+test("findShift reports exports that begin or end", () => {
   const [both, one] = [[EAST, WEST], [EAST]].map((clusters) =>
     resolve(clusters.map((cluster, at) => makeState(cluster, {}, [makeEndpoint(`10.${at}.0.1`)]))),
   );
-  assert.equal(findShift(both!, one!), undefined);
-  assert.equal(findShift(one!, both!), undefined);
+  assert.deepEqual(shiftBetween(both!, one!), {
+    direction: "away",
+    from: "east, west",
+    to: "east",
+    cause: "west no longer exports it",
+  });
+  assert.equal(shiftBetween(one!, both!)?.cause, "the export of west is imported now");
 });
 
 test("findShift respects trafficDistribution", () => {
@@ -285,9 +289,9 @@ test("findShift respects trafficDistribution", () => {
     const states = [makeState(EAST, record, [east]), makeState(WEST, record, [makeEndpoint("10.2.0.1")])];
     return resolve(states, { facts, nodeZones: ["eu-a"] });
   };
-  assert.equal(findShift(seen(true), seen(true, [silentFor(WEST, MINUTE_MS)])), undefined);
-  assert.equal(findShift(seen(true), seen(true, DRAINS)), undefined);
-  assert.equal(findShift(seen(true), seen(false))?.to, "west (other clusters)");
+  assert.equal(shiftBetween(seen(true), seen(true, [silentFor(WEST, MINUTE_MS)])), undefined);
+  assert.equal(shiftBetween(seen(true), seen(true, DRAINS)), undefined);
+  assert.equal(shiftBetween(seen(true), seen(false))?.to, "west (other clusters)");
 });
 
 test("findShift ignores terminating endpoints that still serve", () => {
@@ -296,22 +300,22 @@ test("findShift ignores terminating endpoints that still serve", () => {
       const endpoint = makeEndpoint("10.1.0.1", { ready: !isTerminating, terminating: isTerminating });
       return resolve([makeState(EAST, {}, [endpoint])], { failover: wishes(hasPolicy ? { rules: {} } : {}) });
     };
-    assert.equal(findShift(seen(false), seen(true)), undefined);
-    assert.equal(findShift(seen(true), seen(false)), undefined);
+    assert.equal(shiftBetween(seen(false), seen(true)), undefined);
+    assert.equal(shiftBetween(seen(true), seen(false)), undefined);
   }
 });
 
-test("findShift ignores a cluster that joins a tier by its round trip", () => {
+test("findShift reports a cluster that joins a tier by its round trip", () => {
   const [far, near] = [2, 1].map((rttBand) =>
     seenFromNorth([], [makeFacts(EAST, { rttBand: 1 }), makeFacts(WEST, { rttBand })]),
   );
-  assert.equal(findShift(far!, near!), undefined);
+  assert.equal(shiftBetween(far!, near!)?.cause, "the order of clusters changed");
 });
 
 test("findShift ignores a drain that was known before a restart", () => {
   for (const tiers of [undefined, ONLY_WEST]) {
     const remembered = seenFromNorth(tiers, [], false);
-    assert.equal(findShift(remembered, seenFromNorth(tiers, DRAINS)), undefined);
+    assert.equal(shiftBetween(remembered, seenFromNorth(tiers, DRAINS)), undefined);
   }
 });
 
@@ -324,37 +328,31 @@ test("findShift respects dns.headless", () => {
     );
     return resolve(states, { failover: wishes({ rules: { dns: { headless, srv: "equal" } } }) });
   };
-  assert.equal(findShift(db(true, "all"), db(false, "all"))?.to, "west (all tiers)");
-  assert.equal(findShift(db(true, "nearest"), db(false, "nearest"))?.direction, "away");
+  assert.equal(shiftBetween(db(true, "all"), db(false, "all"))?.to, "west (all tiers)");
+  assert.equal(shiftBetween(db(true, "nearest"), db(false, "nearest"))?.direction, "away");
 });
 
-test("findRecovery reports a tier that has all traffic again", () => {
-  assert.deepEqual(findRecovery(cart(1, 2), cart(2, 2)), {
+test("findShift reports a tier that has all traffic again", () => {
+  assert.deepEqual(shiftBetween(cart(1, 2), cart(2, 2)), {
     direction: "back",
     from: "own cluster 50 %, west (same region) 50 %",
     to: "own cluster",
-    cause: "enough of its endpoints are ready again",
+    cause: "east has 2 of 2 endpoints ready",
   });
-  assert.equal(findRecovery(cart(2, 2), cart(1, 2)), undefined);
 });
 
 test("findShift ignores changes within the clusters that have the traffic", () => {
-  assert.equal(findShift(cart(2, 2), cart(2, 1)), undefined);
+  assert.equal(shiftBetween(cart(2, 2), cart(2, 1)), undefined);
+  assert.equal(shiftBetween(cart(2, 2, false), cart(1, 2, false)), undefined);
   assert.equal(
-    findShift(cart(2, 2), cart(1, 2)),
-    undefined,
-    "the first tier is still active while it shares the traffic",
-  );
-  assert.equal(findShift(cart(2, 2, false), cart(1, 2, false)), undefined);
-  assert.equal(
-    findShift(cart(2, 0, false), cart(2, 0)),
+    shiftBetween(cart(2, 0, false), cart(2, 0)),
     undefined,
     "a policy that begins moves nothing here",
   );
 });
 
-test("findRecovery names the failure if a spill ends because the farther cluster fails", () => {
-  assert.equal(findRecovery(cart(1, 2), cart(1, 0))?.cause, "west has 0 of 2 endpoints ready");
+test("findShift names the failure if a spill ends because the farther cluster fails", () => {
+  assert.equal(shiftBetween(cart(1, 2), cart(1, 0))?.cause, "west has 0 of 2 endpoints ready");
 });
 
 /** The numbers of ready pods and of all pods. Undefined if the cluster does not export the service. */
@@ -379,73 +377,68 @@ function withPods(
   return resolve(states, { facts: [...facts, ...otherFacts], failover: wishes(rules && { rules }) });
 }
 
-test("findRecovery blames the farther cluster only if that has changed", () => {
+test("findShift blames the farther cluster only if that has changed", () => {
   const service = (east: Pods, west?: Pods) => withPods({ east, west }, { minReady: 3 });
-  const causeOf = (after: ImportedService) => findRecovery(service([2, 4], [2, 2]), after)?.cause;
-  assert.equal(causeOf(service([4, 4], [2, 2])), "enough of its endpoints are ready again");
+  const causeOf = (after: ImportedService) => shiftBetween(service([2, 4], [2, 2]), after)?.cause;
+  assert.equal(causeOf(service([4, 4], [2, 2])), "east has 4 of 4 endpoints ready");
   assert.equal(causeOf(service([2, 4])), "west no longer exports it");
   assert.equal(causeOf(service([2, 4], [0, 0])), "west has no endpoints");
 });
 
-test("findRecovery names every farther cluster that has failed", () => {
+test("findShift names every farther cluster that has failed", () => {
   const rules = { tiers: [{ kind: "ownCluster" }, { kind: "clusters", clusters: [WEST, NORTH] }] } as const;
   const before = withPods({ east: [2, 6], west: [2, 2], north: [2, 2] }, rules);
   const after = withPods({ east: [2, 6], west: [0, 2] }, rules);
   assert.equal(
-    findRecovery(before, after)?.cause,
+    shiftBetween(before, after)?.cause,
     "north no longer exports it; west has 0 of 2 endpoints ready",
   );
 });
 
-test("findRecovery names the failure of the farther cluster even if the own cluster is down", () => {
+test("findShift names the failure of the farther cluster even if the own cluster is down", () => {
   const service = (north: Pods) => withPods({ east: [0, 2], west: [1, 2], north }, {});
-  assert.equal(
-    findRecovery(service([2, 2]), service([0, 2]))?.cause,
-    "north has 0 of 2 endpoints ready; east (own cluster) has 0 of 2 endpoints ready",
-  );
+  assert.equal(shiftBetween(service([2, 2]), service([0, 2]))?.cause, "north has 0 of 2 endpoints ready");
 });
 
-test("a new or deleted policy is the cause of a spill and its end, and no cluster is reported as lost", () => {
+test("findShift reports no cluster as lost if a policy only changes the shares", () => {
   const [without, spilling] = [undefined, {}].map((rules) => withPods({ east: [2, 4], west: [2, 2] }, rules));
-  assert.equal(findShift(without!, spilling!), undefined);
-  assert.equal(
-    describeSharing(without!, spilling!).cause,
-    "FailoverPolicy cart applies now; east (own cluster) has 2 of 4 endpoints ready",
-  );
-  assert.equal(findShift(spilling!, without!), undefined);
-  assert.equal(findRecovery(spilling!, without!)?.cause, "FailoverPolicy cart no longer applies");
+  assert.equal(shiftBetween(without!, spilling!), undefined, "the same clusters have the traffic");
+  assert.equal(shiftBetween(spilling!, without!), undefined);
 });
 
 test("findShift names a deleted export that had the last endpoints", () => {
   for (const rules of [undefined, {}]) {
-    const shift = findShift(
+    const shift = shiftBetween(
       withPods({ east: [2, 2], west: [0, 0] }, rules),
       withPods({ west: [0, 0] }, rules),
     );
     assert.equal(shift?.direction, "nothing");
-    assert.equal(shift.cause, "east no longer exports it; west has no endpoints");
+    assert.equal(shift.cause, "east no longer exports it");
   }
 });
 
 test("findShift names the farther cluster whose loss returns traffic to a cluster below minReady", () => {
   const service = (west: Pods) => withPods({ east: [1, 1], west }, { minReady: 2 });
-  const causeOf = (west: Pods) => findShift(service([2, 2]), service(west))?.cause;
+  const causeOf = (west: Pods) => shiftBetween(service([2, 2]), service(west))?.cause;
   assert.equal(causeOf(undefined), "west no longer exports it");
   assert.equal(causeOf([0, 0]), "west has no endpoints");
 });
 
-test("a recovery stays the cause if a farther cluster loses pods at the same time", () => {
+test("findShift names both clusters if one gains pods while another loses them", () => {
   const service = (east: Pods, west: Pods) => withPods({ east, west }, { minReady: 3 });
-  const recovery = findRecovery(service([2, 4], [2, 2]), service([4, 4], [1, 2]));
-  assert.equal(recovery?.cause, "enough of its endpoints are ready again");
-  assert.equal(findShift(service([0, 4], [2, 2]), service([4, 4], [0, 0]))?.cause, "east has recovered");
+  const recovery = shiftBetween(service([2, 4], [2, 2]), service([4, 4], [1, 2]));
+  assert.equal(recovery?.cause, "east has 4 of 4 endpoints ready; west has 1 of 2 endpoints ready");
+  assert.equal(
+    shiftBetween(service([0, 4], [2, 2]), service([4, 4], [0, 0]))?.cause,
+    "east has 4 of 4 endpoints ready; west has no endpoints",
+  );
 });
 
-test("describeSharing does not blame the drain of a cluster without traffic", () => {
+test("findShift does not blame the drain of a cluster without traffic", () => {
   const before = withPods({ east: [4, 4], west: [4, 4], north: [4, 4] }, {});
   const drain = makeFacts(NORTH, { restriction: { kind: "draining", by: "itself", reason: "" } });
   const after = withPods({ east: [2, 4], west: [4, 4], north: [4, 4] }, {}, [drain]);
-  assert.equal(describeSharing(before, after).cause, "east (own cluster) has 2 of 4 endpoints ready");
+  assert.equal(shiftBetween(before, after)?.cause, "east has 2 of 4 endpoints ready");
 });
 
 test("findShift reports a policy that moves the traffic of only one port", () => {
@@ -456,14 +449,14 @@ test("findShift reports a policy that moves the traffic of only one port", () =>
   ];
   const service = (rules?: Partial<FailoverRules>) =>
     resolve(states, { failover: wishes(rules && { rules }) });
-  assert.deepEqual(findShift(service(), service({})), {
+  assert.deepEqual(shiftBetween(service(), service({})), {
     direction: "back",
     from: "east, west",
     to: "own cluster",
     cause: "FailoverPolicy cart applies now",
   });
-  assert.equal(findShift(service({}), service())?.cause, "FailoverPolicy cart no longer applies");
-  assert.deepEqual(findShift(service(), service({ tiers: ONLY_EAST, after: "nothing" })), {
+  assert.equal(shiftBetween(service({}), service())?.cause, "FailoverPolicy cart no longer applies");
+  assert.deepEqual(shiftBetween(service(), service({ tiers: ONLY_EAST, after: "nothing" })), {
     direction: "nothing",
     from: "west",
     to: "nothing",
@@ -479,9 +472,31 @@ test("findShift names a deleted primary once, and the promotion that ends the ou
     return resolve(states, { terms: following(promotionOf(primary, term)) });
   };
   const lost = service([WEST], EAST, 1);
-  assert.equal(
-    findShift(service([EAST, WEST], EAST, 1), lost)?.cause,
-    "east, the primary of term 1, has no export here, and is used again if its export returns",
+  assert.equal(shiftBetween(service([EAST, WEST], EAST, 1), lost)?.cause, "east no longer exports it");
+  assert.equal(shiftBetween(lost, service([WEST], WEST, 2))?.cause, "west is the primary, with term 2");
+});
+
+test("findShift names an added port, and no change of pods", () => {
+  const metrics = { name: "metrics", protocol: "TCP", port: 9090 } as const;
+  const [declared, served] = [[HTTP], [HTTP, metrics]].map((ports) =>
+    resolve([makeState(EAST, { ports: [HTTP, metrics] }, [makeEndpoint("10.1.0.1", { ports })])]),
   );
-  assert.equal(findShift(lost, service([WEST], WEST, 2))?.cause, "west is the primary, with term 2");
+  assert.equal(shiftBetween(declared!, served!)?.cause, "east has endpoints for port metrics now");
+});
+
+test("findShift starts the move after a scale to zero from the cluster, and not from a last resort", () => {
+  const terminating = makeEndpoint("10.1.0.1", { ready: false, serving: true, terminating: true });
+  const [before, after] = [[terminating], []].map((endpoints) => resolve([makeState(EAST, {}, endpoints)]));
+  assert.deepEqual(shiftBetween(before!, after!), {
+    direction: "nothing",
+    from: "east",
+    to: "nothing",
+    cause: "east has no endpoints",
+  });
+});
+
+test("findShift does not call a cluster unreachable that has left", () => {
+  const left = [makeFacts(WEST, { verdict: "left" })];
+  const shift = shiftBetween(seenFromNorth(undefined), seenFromNorth(undefined, left));
+  assert.equal(shift?.cause, "west has left the clusterset");
 });

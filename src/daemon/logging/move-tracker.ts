@@ -1,0 +1,153 @@
+import { LRUCache } from "lru-cache";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
+import type { Cause } from "../../resolve/report/moves/causes.ts";
+import {
+  type Absence,
+  type Circumstances,
+  findServiceCauses,
+  listMissing,
+} from "../../resolve/report/moves/service-causes.ts";
+import { findShift, type Shift } from "../../resolve/report/moves/traffic-shift.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import { Timers } from "../../runtime/timers.ts";
+
+/** A spill is reported only if it lasts this long. During a rollout, it usually ends sooner. */
+const SPILL_DELAY_MS = 30_000;
+/** For this time after its first result, this daemon may still be learning the exports of a service, and their distances. */
+const LEARNING_MS = 30_000;
+/** For further services, the return of an export is reported like a new one. */
+const MAX_SERVICES_WITH_ABSENCES = 5_000;
+
+export interface ResolvedChange extends Circumstances {
+  readonly service: ServiceName;
+  readonly before: ImportedService | undefined;
+  readonly after: ImportedService | undefined;
+  /** When it was resolved (wall clock). */
+  readonly atMs: number;
+}
+
+/** A change of an imported service, and the move of traffic that it has caused. */
+export interface ReportedChange extends Omit<ResolvedChange, keyof Circumstances> {
+  /** What has changed apart from the states of the clusters, whether or not it has moved traffic. */
+  readonly ofService: readonly Cause[];
+  readonly shift: Shift | undefined;
+  /** It was reported without its shift before, and later results may have followed. */
+  readonly isDelayed?: true;
+  /** The service is so new here that {@link isLearned} applies. */
+  readonly isLearning: boolean;
+  /** The service had lost its last export, and has one again. */
+  readonly hasReturned?: boolean;
+}
+
+/** A spill that is not reported yet. */
+interface Spill extends ReportedChange {
+  readonly before: ImportedService;
+}
+
+/** Follows the results of all services, and decides which of their changes are reported as moves. */
+export class MoveTracker implements Disposable {
+  readonly #report: (change: ReportedChange) => void;
+  readonly #clock: Clock;
+  /** The oldest first. */
+  readonly #spills = new Map<ServiceName, Spill>();
+  readonly #timers: Timers<ServiceName>;
+  /** When the new services had their first result (wall clock), the oldest first. */
+  readonly #firstResultsMs = new Map<ServiceName, number>();
+  readonly #absences = new LRUCache<ServiceName, Map<ClusterId, Absence | undefined>>({
+    maxSize: MAX_SERVICES_WITH_ABSENCES,
+    sizeCalculation: () => 1,
+  });
+
+  constructor(clock: Clock, report: (change: ReportedChange) => void) {
+    this.#clock = clock;
+    this.#report = report;
+    this.#timers = new Timers(clock, (due) => this.#reportSpills(due), "now");
+  }
+
+  /** When the oldest spill began that may yet be reported (wall clock). */
+  get unreportedSinceMs(): number {
+    return this.#spills.values().next().value?.atMs ?? Infinity;
+  }
+
+  [Symbol.dispose](): void {
+    this.#timers[Symbol.dispose]();
+  }
+
+  update(resolved: ResolvedChange): void {
+    const { service, before, after, atMs, pause } = resolved;
+    const returned = this.#updateAbsences(resolved);
+    const absences = new Map([...(resolved.absences ?? []), ...returned]);
+    const ofService = findServiceCauses(before, after, { absences, pause });
+    const isLearning = this.#isLearning(resolved) && returned.size === 0;
+    const hasReturned = before === undefined && returned.size > 0;
+    const change = { service, before, after, atMs, ofService, isLearning, hasReturned, shift: undefined };
+    const shift = this.#findShift(change);
+    this.#report({ ...change, shift: isLearning && shift && isLearned(shift) ? undefined : shift });
+  }
+
+  /** While a spill is not reported, a result is compared with the one before that spill. */
+  #findShift(change: ReportedChange): Shift | undefined {
+    const { service, after, ofService, atMs } = change;
+    const spill = this.#spills.get(service);
+    const before = spill?.before ?? change.before;
+    // It is no move when an import starts or ends because its namespace was created or deleted.
+    const shift =
+      before?.namespaceExists && after?.namespaceExists
+        ? findShift(before, after, ofService, atMs)
+        : undefined;
+    if (before === undefined || !shift?.isSpill) {
+      if (this.#spills.delete(service)) this.#timers.set(service, undefined);
+      return shift;
+    }
+    if (spill === undefined) this.#timers.set(service, this.#clock.now() + SPILL_DELAY_MS);
+    // It is reported as it began, unless it has reached further clusters since.
+    const hasGrown = spill && change.before && after && findShift(change.before, after, ofService, atMs);
+    const first = { atMs: spill?.atMs ?? atMs, shift: spill && !hasGrown ? spill.shift : shift };
+    this.#spills.set(service, { ...change, ...first, before, isDelayed: true });
+    return undefined;
+  }
+
+  #reportSpills(services: readonly ServiceName[]): void {
+    for (const service of services) {
+      const spill = this.#spills.get(service);
+      this.#spills.delete(service);
+      if (spill !== undefined) this.#report(spill);
+    }
+  }
+
+  /** Remembers why exports have disappeared. @returns why those were absent that have returned */
+  #updateAbsences({
+    service,
+    before,
+    after,
+    absences = new Map(),
+  }: ResolvedChange): ReadonlyMap<ClusterId, Absence | undefined> {
+    const known = this.#absences.get(service);
+    if (known === undefined && absences.size === 0) return absences;
+    const all = new Map([...(known ?? []), ...absences]);
+    const returned = new Map(
+      listMissing(after, before).flatMap((id) => (all.has(id) ? [[id, all.get(id)] as const] : [])),
+    );
+    for (const cluster of returned.keys()) all.delete(cluster);
+    if (all.size > 0) this.#absences.set(service, all);
+    else this.#absences.delete(service);
+    return returned;
+  }
+
+  #isLearning({ service, before, atMs }: ResolvedChange): boolean {
+    for (const [each, firstMs] of this.#firstResultsMs) {
+      if (Math.abs(atMs - firstMs) < LEARNING_MS) break;
+      this.#firstResultsMs.delete(each);
+    }
+    if (before === undefined) this.#firstResultsMs.getOrInsert(service, atMs);
+    return this.#firstResultsMs.has(service);
+  }
+}
+
+/** Whether a move shows only that this daemon knows more than before. */
+export function isLearned({ isPartial, causes }: Pick<Shift, "isPartial" | "causes">): boolean {
+  return (
+    isPartial && causes.length > 0 && causes.every(({ kind }) => kind === "exportCame" || kind === "order")
+  );
+}

@@ -1,0 +1,78 @@
+/** The closed list of what can move traffic. A cause is a difference between two results of a service, and is never guessed. */
+import type { ClusterId } from "../../../model/names.ts";
+
+interface CauseRule {
+  /** Whether it takes traffic from its cluster, or gives traffic to it. `any`: it concerns the whole service. */
+  readonly effect: "takes" | "gives" | "any";
+  /** `recovery` can end a failure, but does not prove that there was one: the first pods of a cluster become ready too. */
+  readonly meaning: "failure" | "recovery" | "planned";
+}
+
+const CAUSES = {
+  peerLost: { effect: "takes", meaning: "failure" },
+  peerReturned: { effect: "gives", meaning: "recovery" },
+  podsFailed: { effect: "takes", meaning: "failure" },
+  podsReady: { effect: "gives", meaning: "recovery" },
+  podsRemoved: { effect: "takes", meaning: "planned" },
+  holdBegan: { effect: "takes", meaning: "failure" },
+  holdEnded: { effect: "gives", meaning: "recovery" },
+  failback: { effect: "gives", meaning: "recovery" },
+  drainBegan: { effect: "takes", meaning: "planned" },
+  drainEnded: { effect: "gives", meaning: "planned" },
+  weightLowered: { effect: "takes", meaning: "planned" },
+  weightRaised: { effect: "gives", meaning: "planned" },
+  exportWent: { effect: "takes", meaning: "planned" },
+  exportCame: { effect: "gives", meaning: "planned" },
+  grantWent: { effect: "takes", meaning: "planned" },
+  grantCame: { effect: "gives", meaning: "planned" },
+  portsWent: { effect: "takes", meaning: "planned" },
+  portsCame: { effect: "gives", meaning: "planned" },
+  policy: { effect: "any", meaning: "planned" },
+  order: { effect: "any", meaning: "planned" },
+  pause: { effect: "any", meaning: "planned" },
+  promotion: { effect: "any", meaning: "planned" },
+  primaryLost: { effect: "any", meaning: "failure" },
+} as const satisfies Record<string, CauseRule>;
+
+export interface Cause extends CauseRule {
+  readonly kind: keyof typeof CAUSES;
+  /** Absent if the effect is `any`. */
+  readonly cluster?: ClusterId | undefined;
+  readonly text: string;
+}
+
+/** Where the traffic of a port goes. */
+export interface Use {
+  /** The part of the traffic of each cluster that has some, 0 to 1. */
+  readonly shares: ReadonlyMap<string, number>;
+  /** The clusters are a last resort, or there are none. */
+  readonly isLastResort: boolean;
+}
+
+export function causeOf(kind: Cause["kind"], text: string, cluster?: ClusterId): Cause {
+  return { kind, ...CAUSES[kind], cluster, text };
+}
+
+/** Selects the changes that can explain a move. If only one cluster has changed, that is the cause, wherever the traffic went. */
+export function selectCauses(changes: readonly Cause[], before: Use, after: Use): readonly Cause[] {
+  const gainOf = (cluster = ""): number =>
+    (after.shares.get(cluster) ?? 0) - (before.shares.get(cluster) ?? 0);
+  const isWorse = after.isLastResort && !before.isLastResort;
+  const isBetter = before.isLastResort && !after.isLastResort;
+  const selected = changes.filter(({ effect, cluster = "" }) => {
+    if (effect === "takes") return isWorse || gainOf(cluster) < 0;
+    return effect === "any" || gainOf(cluster) > 0 || (isBetter && after.shares.has(cluster));
+  });
+  const isOfOneCluster = changes.every(({ cluster }) => cluster === changes[0]!.cluster);
+  return selected.length === 0 && isOfOneCluster ? changes : selected;
+}
+
+/** Empty if no cause is known. */
+export function causesText(causes: readonly Cause[]): string {
+  return [...new Set(causes.map(({ text }) => text))].join("; ");
+}
+
+/** The text of the history and of the Event. */
+export function moveText(from: string, to: string, causes: readonly Cause[]): string {
+  return `Traffic moved from ${from} to ${to}${causes.length === 0 ? "" : `: ${causesText(causes)}`}`;
+}

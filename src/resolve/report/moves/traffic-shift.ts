@@ -1,0 +1,166 @@
+import type { TrafficRoute } from "../../../model/failover.ts";
+import type { ImportedEndpoint, ImportedService } from "../../../model/imported-service.ts";
+import { samplesOf } from "../../table/compact-endpoints.ts";
+import { activeText } from "../../traffic/failover-text.ts";
+import { isSharedAt, routesOf, tierOf } from "../../traffic/routes.ts";
+import { isTerminating } from "../availability.ts";
+import { type Cause, selectCauses, type Use } from "./causes.ts";
+import { conditionsOf, findClusterCauses } from "./cluster-causes.ts";
+import { nearestRoute, useOf } from "./port-route.ts";
+
+/** A change of where the traffic of a service goes: to other clusters, or to or from a last resort. */
+export interface Shift {
+  /** `away`: to fewer or more distant clusters. `back`: to more or nearer clusters. `nothing`: no endpoint is left. */
+  readonly direction: "away" | "back" | "nothing";
+  readonly from: string;
+  readonly to: string;
+  /** Empty if none is known. */
+  readonly causes: readonly Cause[];
+  /** The first port whose traffic moved. Undefined for all ports. */
+  readonly port: string | undefined;
+  /** A cluster has traffic both before and after it. */
+  readonly isPartial: boolean;
+  /** A farther tier has begun to share the traffic because of pods, as it can in any rollout. */
+  readonly isSpill: boolean;
+}
+
+/** The route of one port in two results. */
+interface Change {
+  readonly port: string | undefined;
+  readonly old: TrafficRoute | undefined;
+  readonly route: TrafficRoute | undefined;
+  readonly was: Use;
+  readonly is: Use;
+}
+
+/**
+ * Finds out whether the traffic of a service has moved, and why. Also works for a service without a failover policy.
+ * @param ofService what `findServiceCauses` has found between the two results
+ * @param nowMs when `after` was calculated (wall clock)
+ */
+export function findShift(
+  before: ImportedService,
+  after: ImportedService,
+  ofService: readonly Cause[],
+  nowMs: number,
+): Shift | undefined {
+  const change = isSameOutline(before, after) ? undefined : findChange(before, after);
+  if (change === undefined) return undefined;
+  const { port, old, route, was, is } = change;
+  const ofClusters = findClusterCauses(conditionsOf(before), after, ofService, nowMs);
+  const causes = selectCauses([...ofService, ...ofClusters], was, is);
+  if (route !== undefined && causes.some((cause) => isRelearned(cause, before))) return undefined;
+  return {
+    direction: directionOf(change, causes, before, after),
+    from: old && isTerminating(old) ? textAsReady(old) : routeText(old),
+    to: routeText(route),
+    causes,
+    port,
+    isPartial: is.shares.keys().some((cluster) => was.shares.has(cluster)),
+    isSpill:
+      beginsSharing(change) && causes.every(({ kind }) => kind === "podsFailed" || kind === "podsRemoved"),
+  };
+}
+
+/** Where the traffic of a service goes, for example `west (same region)`. */
+export function destinationText(imported: ImportedService | undefined): string {
+  return routeText(imported && nearestRoute(routesOf(imported), undefined));
+}
+
+/** Quick check for a service without a policy: true means that its traffic has not moved. Reads only samples of the endpoints. */
+function isSameOutline(before: ImportedService, after: ImportedService): boolean {
+  if (before.failover !== undefined || after.failover !== undefined) return false;
+  return outlineOf(before) === outlineOf(after);
+}
+
+function outlineOf(imported: ImportedService): string {
+  const { type, clusters, ipFamilies, trafficDistribution = "", internalTrafficPolicy } = imported;
+  const outlines = clusters.map((exporter) => {
+    const names = new Map<ImportedEndpoint["ports"], string>();
+    const usable = samplesOf(exporter).filter(({ endpoint }) => endpoint.ready || endpoint.serving);
+    const kinds = usable.map(({ endpoint, ports, failure = "" }) => {
+      const list = names.get(ports) ?? ports.map(({ name }) => name).join();
+      names.set(ports, list);
+      return `${endpoint.family} ${endpoint.ready} ${endpoint.serving && endpoint.terminating} ${failure} ${list}`;
+    });
+    return `${exporter.cluster} ${exporter.eligibility?.kind ?? ""} ${[...new Set(kinds)].sort().join("|")}`;
+  });
+  return [type, ipFamilies.join(), trafficDistribution, internalTrafficPolicy, ...outlines].join("\n");
+}
+
+/** Finds a port whose clusters in use have changed. A port without endpoints comes first, and a spill last. */
+function findChange(before: ImportedService, after: ImportedService): Change | undefined {
+  const [oldRoutes, routes] = [routesOf(before), routesOf(after)];
+  const changeAt = (port: string | undefined): Change => {
+    const [old, route] = [nearestRoute(oldRoutes, port), nearestRoute(routes, port)];
+    return { port, old, route, was: useOf(old), is: useOf(route) };
+  };
+  const ofAnyPort = changeAt(undefined);
+  if ((ofAnyPort.old === undefined) !== (ofAnyPort.route === undefined)) return ofAnyPort;
+  const changes = commonPorts(before, after)
+    .map(changeAt)
+    .filter(
+      ({ was, is }) => was.isLastResort !== is.isLastResort || !contains(was, is) || !contains(is, was),
+    );
+  return changes.find(({ route }) => !route) ?? changes.find((each) => !beginsSharing(each)) ?? changes[0];
+}
+
+/** Lists the ports that both versions have. Returns `[undefined]` for a headless service, whose routes have no ports. */
+function commonPorts(before: ImportedService, after: ImportedService): readonly (string | undefined)[] {
+  if (after.type === "Headless" || before.type === "Headless") return [undefined];
+  const known = new Set(before.ports.map(({ name }) => name));
+  return after.ports.flatMap(({ name }) => (known.has(name) ? name : []));
+}
+
+function contains(outer: Use, inner: Use): boolean {
+  return inner.shares.keys().every((cluster) => outer.shares.has(cluster));
+}
+
+function beginsSharing({ route, was, is }: Change): boolean {
+  return route !== undefined && isSharedAt(route) && !was.isLastResort && contains(is, was);
+}
+
+/** Whether a drain or weight only seems to have changed: this daemon lost the value in a restart, and has received it again. */
+function isRelearned({ kind, cluster }: Cause, before: ImportedService): boolean {
+  if (!kind.startsWith("drain") && !kind.startsWith("weight")) return false;
+  return before.clusters.some((each) => each.cluster === cluster && !each.own && each.version === undefined);
+}
+
+function directionOf(
+  { route, was, is }: Change,
+  causes: readonly Cause[],
+  before: ImportedService,
+  after: ImportedService,
+): Shift["direction"] {
+  if (route === undefined) return "nothing";
+  if (was.shares.size === 0) return "back";
+  if (was.isLastResort !== is.isLastResort) return is.isLastResort ? "away" : "back";
+  const isOnly = (effect: Cause["effect"]): boolean =>
+    causes.length > 0 && causes.every((cause) => cause.meaning === "planned" && cause.effect === effect);
+  if (isOnly("takes")) return "away";
+  if (isOnly("gives")) return "back";
+  const [old, now] = [averageTier(was, after, before), averageTier(is, after)];
+  return now < old || (now === old && is.shares.size > was.shares.size) ? "back" : "away";
+}
+
+/** @param results the first one that has a cluster gives its tier */
+function averageTier({ shares }: Use, ...results: readonly ImportedService[]): number {
+  const indexes = Array.from(shares.keys(), (id) => {
+    const [index] = results.flatMap((imported) => {
+      const exporter = imported.clusters.find(({ cluster }) => cluster === id);
+      return exporter ? (tierOf(imported, exporter)?.index ?? Number.MAX_SAFE_INTEGER) : [];
+    });
+    return index!;
+  });
+  return indexes.reduce((a, b) => a + b, 0) / indexes.length;
+}
+
+function routeText(route: TrafficRoute | undefined): string {
+  return route === undefined ? "nothing" : activeText(route);
+}
+
+/** It is no move when the pods of a cluster begin to terminate, so the next move starts from that cluster, and not from a last resort. */
+function textAsReady({ tiers }: TrafficRoute): string {
+  const { index, title } = tiers.find(({ reachedRatio }) => reachedRatio > 0)!;
+  return activeText({ tiers, active: { kind: "tier", index, title } });
+}

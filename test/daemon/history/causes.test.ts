@@ -1,0 +1,202 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DEFAULT_RULES } from "../../../src/model/failover.ts";
+import { TERM_ANNOTATION } from "../../../src/model/well-known-labels.ts";
+import { problemOf } from "../../../src/problems/problem.ts";
+import { status } from "../../kubernetes/memory-api.ts";
+import { EXPORTS, SLICES } from "../../kubernetes/world.ts";
+import { CART, EAST, makeEndpoint, WEST } from "../../resolve/builders.ts";
+import { RecordingCluster } from "./recording-cluster.ts";
+
+const PREFERS_WEST = { ...DEFAULT_RULES, tiers: [{ kind: "clusters", clusters: [WEST] }] } as const;
+
+function setTerm(east: RecordingCluster, term: string): void {
+  const metadata = { namespace: "shop", name: "cart", annotations: { [TERM_ANNOTATION]: term } };
+  east.api.edit(EXPORTS, CART, (object) => Object.assign(object.metadata!, metadata));
+}
+
+/** The own cluster has four pods, of which some are ready. */
+function setReady(east: RecordingCluster, count: number): void {
+  east.cluster.setPods(
+    CART,
+    [1, 2, 3, 4].map((host) =>
+      makeEndpoint(`10.1.0.${host}`, { ready: host <= count, serving: host <= count }),
+    ),
+  );
+}
+
+for (const [decision, decide, cause] of [
+  ["a promotion", (east: RecordingCluster) => setTerm(east, "1"), "east is the primary, with term 1"],
+  [
+    "a policy",
+    (east: RecordingCluster) => east.cluster.setRules(CART, DEFAULT_RULES),
+    "FailoverPolicy cart applies now",
+  ],
+  [
+    "a drain",
+    (east: RecordingCluster) => east.cluster.setMember(WEST, { drain: {} }),
+    "west is draining (set here)",
+  ],
+] as const)
+  test(`a failover ends when ${decision} keeps the traffic where it is`, async () => {
+    await using east = new RecordingCluster();
+    await east.start();
+    east.setWest({ isReady: false });
+    await east.pass(20);
+    decide(east);
+    await east.pass(20);
+    east.setWest({ isReady: true });
+    await east.pass(60);
+    const lines = (await east.lines()).filter((line) => /Traffic|failover/.test(line));
+    assert.equal(lines.length, 2, lines.join("\n"));
+    assert.match(lines[0]!, /^! .*: west has no endpoints$/);
+    assert.equal(lines[1]!.replace(/ \(after 2\d s\)$/, ""), `✓ shop/cart: The failover is over: ${cause}`);
+  });
+
+test("a failover that a policy holds back ends with the hold, and names it", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setRules(CART, PREFERS_WEST);
+  await east.start();
+  east.setWest({ verdict: "unreachable" });
+  await east.pass(20);
+  east.setWest({ verdict: "connected" });
+  await east.pass(20);
+  assert.match(
+    (await east.lines()).at(-1)!,
+    /^✓ .*: west has recovered, and its hold has ended \(after 25 s\)$/,
+  );
+});
+
+test("a pause that returns traffic is its cause, and nothing has recovered", async () => {
+  await using east = new RecordingCluster();
+  await east.start();
+  east.setWest({ isNodeDown: true });
+  await east.pass(20);
+  east.cluster.setMember(EAST, { pause: {} });
+  await east.pass(20);
+  east.cluster.setMember(EAST, {});
+  await east.pass(20);
+  const down = "1 of 1 ready endpoints of west is on a node that does not respond";
+  assert.deepEqual(
+    (await east.lines()).filter((line) => line.includes("Traffic")),
+    [
+      `! shop/cart: Traffic moved from east, west to east: ${down}`,
+      "✓ shop/cart: Traffic moved from east to east, west: the checks are paused (after 20 s)",
+      `! shop/cart: Traffic moved from east, west to east: the pause has ended; ${down} (ongoing)`,
+    ],
+  );
+});
+
+test("the first pods of a second cluster are no recovery", async () => {
+  await using east = new RecordingCluster();
+  east.setWest({ isReady: false });
+  await east.start();
+  east.setWest({ isReady: true });
+  await east.pass(10);
+  assert.deepEqual(await east.lines(), [
+    "- shop/cart: Traffic moved from east to east, west: west has 1 of 1 endpoints ready",
+  ]);
+});
+
+test("a first deployment is a failure only if no pod becomes ready within 10 minutes", async () => {
+  await using east = new RecordingCluster();
+  east.setWest({ isExported: false });
+  setReady(east, 0);
+  await east.start();
+  await east.pass(500);
+  assert.deepEqual(await east.lines(), []);
+  await east.pass(120);
+  assert.match((await east.lines()).join("\n"), /^✗ shop\/cart: NothingReady: .*\(ongoing\)$/);
+});
+
+test("a deleted export and a removed grant each have an entry with their own cause, and so have their returns", async () => {
+  await using east = new RecordingCluster();
+  await east.start();
+  for (const change of [
+    () => east.setWest({ isExported: false }),
+    () => east.setWest({ isExported: true }),
+    () => east.cluster.setMember(WEST, { grants: { namespaces: ["blog"] } }),
+    () => east.cluster.setMember(WEST, {}),
+  ]) {
+    change();
+    await east.pass(10);
+  }
+  assert.deepEqual(await east.lines(), [
+    "- shop/cart: Traffic moved from east, west to east: west no longer exports it",
+    "- shop/cart: Traffic moved from east to east, west: west exports it again",
+    "- shop/cart: Traffic moved from east, west to east: west is no longer granted this namespace",
+    "- shop/cart: Traffic moved from east to east, west: west is granted this namespace again",
+  ]);
+});
+
+test("nothing is over while the last export is still deleted", async () => {
+  await using east = new RecordingCluster();
+  east.setWest({ isExported: false });
+  await east.start();
+  east.api.remove(EXPORTS, CART);
+  await east.pass(10);
+  east.problems = [problemOf("ImportWithdrawn", CART, "Clients still look up its name")];
+  await east.pass(30);
+  east.problems = [];
+  await east.pass(10);
+  assert.deepEqual(await east.lines(), [
+    "- shop/cart: Traffic moved from east to nothing: east no longer exports it",
+    "✗ shop/cart: ImportWithdrawn: Clients still look up its name",
+    "- shop/cart: Its name still does not exist, but clients no longer look it up",
+  ]);
+});
+
+test("a spill is dated from its beginning, also if the leader is killed before it counts", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setRules(CART, DEFAULT_RULES);
+  setReady(east, 4);
+  const [leader, follower] = [await east.start(), await east.start()];
+  await east.pass(60);
+  setReady(east, 2);
+  await east.pass(28);
+  await east.kill(leader);
+  await east.pass(15);
+  east.lead(follower);
+  await east.pass(25);
+  setReady(east, 4);
+  await east.pass(10);
+  const lines = await east.lines();
+  assert.equal(lines.length, 2, lines.join("\n"));
+  assert.match(
+    lines[0]!,
+    /^! .* from own cluster to own cluster \d+ %, .*: east has 2 of 4 endpoints ready$/,
+  );
+  assert.match(lines[1]!, /^✓ .*: east has 4 of 4 endpoints ready \(after 1 min 8 s\)$/);
+});
+
+for (const [seconds, expected] of [
+  [2, /^$/],
+  [42, /^✗ .*clients here use east with term 1; clients in west use all exports\n✓ .*\(after 42 s\)$/],
+] as const)
+  test(`a promotion that spreads in ${seconds} s is ${seconds < 10 ? "no" : "a"} second primary`, async () => {
+    await using east = new RecordingCluster();
+    east.setWest({ record: { claim: { term: 0 } } });
+    await east.start();
+    setTerm(east, "1");
+    await east.pass(seconds);
+    east.setWest({ record: { claim: { term: 0 }, followed: { term: 1, cluster: EAST } } });
+    await east.pass(20);
+    assert.match((await east.lines()).filter((line) => line.includes("SecondPrimary")).join("\n"), expected);
+  });
+
+for (const isWritten of [true, false])
+  test(`a move that was ${isWritten ? "" : "not "}written before the API server failed says so`, async () => {
+    await using east = new RecordingCluster();
+    await east.start();
+    if (!isWritten)
+      east.api.fault = ({ resource }) => (resource === SLICES ? status(503, "", "") : undefined);
+    east.setWest({ isReady: false });
+    await east.pass(8);
+    east.problems = [problemOf("ApiUnavailable", EAST, "no response")];
+    await east.pass(10);
+    const [move = ""] = await east.lines();
+    assert.match(
+      move,
+      isWritten ? /Traffic moved .* no endpoints \(ongoing\)$/ : /should have moved.*ApiUnavailable/,
+    );
+  });
