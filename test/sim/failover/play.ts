@@ -26,6 +26,7 @@ interface World extends AsyncDisposable {
   readonly steps: readonly string[];
   begin(): Promise<void>;
   step(): Promise<void>;
+  end?(): Promise<void>;
 }
 
 /** Each seed plays all of these. */
@@ -104,6 +105,7 @@ async function play(seed: number, created: World, stepCount: number): Promise<vo
   try {
     await world.begin();
     for (let step = 0; step < stepCount; step += 1) await world.step();
+    await world.end?.();
   } catch (cause) {
     const steps = world.steps.slice(-REPORTED_STEPS).join("\n");
     throw new Error(`seed ${seed}, step ${world.steps.length}: ${messageOf(cause)}\n${steps}`, { cause });

@@ -4,6 +4,7 @@ import type { FailoverRules } from "../../../../src/model/failover.ts";
 import type { HostPort } from "../../../../src/model/network/host-port.ts";
 import {
   ATTACH_ANNOTATION,
+  DRAIN_ANNOTATION,
   HANDSHAKES_ANNOTATION,
   TERM_ANNOTATION,
 } from "../../../../src/model/well-known-labels.ts";
@@ -18,7 +19,9 @@ import { memberRecord, PLACE } from "../gossip.ts";
 import { type Outputs, SERVICE_ENTRIES } from "../judge/clients.ts";
 import { judge } from "../judge/judge.ts";
 import { maxLeftOut } from "../judge/policy.ts";
+import { type ClusterFacts, Script } from "../judge/script.ts";
 import type { Export, Pod, Truth } from "../judge/truth.ts";
+import { checkHistory } from "../judge-history.ts";
 import { JudgeError } from "../judge-scene.ts";
 import { OutputReader } from "../outputs.ts";
 import { SECOND_MS } from "../scene.ts";
@@ -27,6 +30,10 @@ import type { Contact } from "../west.ts";
 import { BLOG, DaySite } from "./day-site.ts";
 
 export const HTTP_PORT: PodPort = { ...HTTP, targetPort: 8080 };
+/** The health check finds failed pods within this time. */
+const REACTION_MS = 15_000;
+/** After this time, a new daemon has ended the stored failures that are over. */
+const INHERITED_MS = 45_000;
 
 /** What an administrator of east has set up for west. */
 export interface Access {
@@ -56,6 +63,7 @@ export class DayScene implements AsyncDisposable {
   readonly #random: Random;
   readonly #network: Network;
   readonly #outputs: OutputReader;
+  readonly #script = new Script();
   #contact: Contact = { verdict: "connected", sinceMs: 0 };
   #pauseEndMs = 0;
   /** Whether the addresses of west have changed since the last contact, so that their record is lost. */
@@ -93,6 +101,7 @@ export class DayScene implements AsyncDisposable {
       cluster.serve(CART, false);
       await this.clock.advance(SECOND_MS); // East has the oldest export.
     }
+    east.cluster.api.put("namespaces", { metadata: { name: "causeway-system" } });
     west.cluster.serve(BLOG, false);
     west.addToBlog([west.newAddress(), west.newAddress()]);
     if (!this.isChecked) west.annotate(HANDSHAKES_ANNOTATION, "off");
@@ -117,6 +126,7 @@ export class DayScene implements AsyncDisposable {
   async run(seconds: number, check: () => void = () => {}): Promise<void> {
     const [east, west] = [this.east.daemon!.gossip, this.west.daemon!.gossip];
     for (let left = seconds; left > 0; left -= 1) {
+      this.#noteActions();
       await this.clock.advance(SECOND_MS / 2);
       if (this.isConnected) {
         east.receive(west.log);
@@ -125,12 +135,14 @@ export class DayScene implements AsyncDisposable {
         this.#received = new Map(this.west.pods);
       }
       await this.clock.advance(SECOND_MS / 2);
+      this.#noteReach();
       check();
     }
   }
 
   async restart(site: DaySite): Promise<void> {
     this.note(`the daemon of ${site.id} starts`);
+    if (site === this.east) this.#script.actions.push({ kind: "restart", atMs: this.clock.wall() });
     await site.daemon?.[Symbol.asyncDispose]();
     site.daemon = await SimulatedDaemon.start({
       member: memberRecord(site.id, {
@@ -140,7 +152,7 @@ export class DayScene implements AsyncDisposable {
       client: site.cluster.client,
       clock: this.clock,
       random: this.#random,
-      ...(site === this.east && { hasIstio: true, network: this.#network.options }),
+      ...(site === this.east && { hasIstio: true, keepsHistory: true, network: this.#network.options }),
     });
     // A new daemon has no state of a silent peer at first.
     if (this.isConnected) this.#setMembers();
@@ -219,6 +231,16 @@ export class DayScene implements AsyncDisposable {
     return outputs;
   }
 
+  /** Must be called while all pods work, and all holds are over. */
+  async judgeHistory(): Promise<void> {
+    const { clock, east } = this;
+    const restartMs = this.#script.actions.findLast(({ kind }) => kind === "restart")!.atMs;
+    const problems = (await this.observe()).outputs.problems.map(({ code }) => code);
+    const healed = clock.wall() - restartMs > INHERITED_MS ? { problems } : undefined;
+    const expectations = { reactionMs: REACTION_MS, healed };
+    await checkHistory({ clock, service: CART }, east.daemon!.history!, this.#script, expectations);
+  }
+
   async observe(
     more: (site: DaySite) => Partial<Export> = () => ({}),
   ): Promise<{ truth: Truth; outputs: Outputs }> {
@@ -237,6 +259,41 @@ export class DayScene implements AsyncDisposable {
       })),
     };
     return { truth, outputs: await this.#outputs.read(this.east.daemon!) };
+  }
+
+  #noteActions(): void {
+    const nowMs = this.clock.wall();
+    const clusters = new Map(this.sites.map((site) => [site.id, this.#factsOf(site)]));
+    this.#script.update({ clusters, isPaused: nowMs < this.#pauseEndMs }, nowMs);
+  }
+
+  #factsOf(site: DaySite): ClusterFacts {
+    const isWest = site === this.west;
+    const drain = site.annotations.get(DRAIN_ANNOTATION);
+    const works = (address: string) => site.pods.get(address) === "ready" && !(isWest && this.refusesDaemon);
+    const present = [...site.pods.keys()].filter((address) => site.pods.get(address) !== "terminating");
+    return {
+      isConnected: !isWest || this.#contact.verdict !== "unreachable",
+      isExported: true,
+      isGranted: !isWest || this.access.refused === undefined,
+      isDrained: drain === "true" || Date.parse(drain ?? "") > this.clock.wall(),
+      working: present.filter(works),
+      broken: present.filter((address) => !works(address)),
+      term: site.annotations.get(TERM_ANNOTATION) ?? "",
+      identity: isWest ? this.access.prefix : "",
+    };
+  }
+
+  #noteReach(): void {
+    const { cluster, prefix } = this.east;
+    const clustersOf = (addresses: readonly string[]) =>
+      addresses.map((address) => (address.startsWith(prefix) ? EAST : WEST));
+    const reached = {
+      import: clustersOf(cluster.reached(CART, HTTP.name)),
+      cart: clustersOf(cluster.reachedAt("cart", HTTP.name)),
+      basket: clustersOf(cluster.reachedAt("basket", HTTP.name)),
+    };
+    this.#script.observe(reached, this.clock.wall());
   }
 
   #exportOf(site: DaySite): Export {

@@ -25,6 +25,8 @@ export class DaySite {
   readonly pods = new Map<string, Pod["state"]>();
   /** The addresses of blog/web. */
   readonly blog = new Set<string>();
+  /** The annotations that the script has set on the ServiceExport shop/cart. */
+  readonly annotations = new Map<string, string | undefined>();
   daemon: SimulatedDaemon | undefined;
   mostPods = 0;
   #addressCount = 0;
@@ -88,6 +90,7 @@ export class DaySite {
 
   /** Sets or removes an annotation of the ServiceExport shop/cart. */
   annotate(key: string, value: string | undefined): void {
+    this.annotations.set(key, value);
     this.cluster.api.edit(EXPORTS, CART, (object) => {
       const metadata = fields(object.metadata);
       object.metadata = {

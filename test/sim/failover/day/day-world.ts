@@ -77,6 +77,7 @@ export class DayWorld implements AsyncDisposable {
       () => this.#pauseWrongCheck(),
     ])();
     await this.#calmDown();
+    await scene.judgeHistory();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -116,6 +116,7 @@ export class QuietWorld implements AsyncDisposable {
       (size?.counted ?? 0) <= this.#mostReplicas.get(site)!,
       `surge pods are expected: ${JSON.stringify(size)}`,
     );
+    await scene.judgeHistory();
     const writes = this.#countWrites(site) - writesBefore;
     if (deployment.replicas === replicas)
       assert.ok(

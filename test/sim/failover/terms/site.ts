@@ -26,6 +26,7 @@ import { finish } from "../daemon.ts";
 import { HEAD, type Log, memberRecord, PLACE } from "../gossip.ts";
 import { type Outputs, SERVICE_ENTRIES } from "../judge/clients.ts";
 import { Knowledge, type Member, type Promotion } from "../judge/promotions.ts";
+import { type ClusterFacts, Script } from "../judge/script.ts";
 import type { Export, Place, Truth } from "../judge/truth.ts";
 import type { OutputReader } from "../outputs.ts";
 import { DB } from "../scene.ts";
@@ -55,6 +56,7 @@ export interface SiteOptions {
   readonly clock: VirtualClock;
   readonly rules: FailoverRules | undefined;
   readonly product: TermProduct;
+  readonly keepsHistory: boolean;
 }
 
 /** The export of a cluster, as it was at the last contact. */
@@ -75,6 +77,8 @@ export class Site implements Member {
   readonly backups: Backup[] = [];
   /** Its promotions from before its namespace was created again. True if its daemon has certainly stored the former namespace. */
   readonly emptied = new Map<Promotion | undefined, boolean>();
+  /** What its history is judged by. */
+  readonly script = new Script();
   /** The version that the next daemon runs. */
   product: TermProduct;
   daemon: TermDaemon | undefined;
@@ -92,6 +96,9 @@ export class Site implements Member {
   /** When each cluster was last silent, or without pods. */
   readonly #failures = new Map<ClusterId, { count: number; isFailing: boolean; lastMs: number }>();
   readonly #revoked = new Set<ClusterId>();
+  /** Each cluster as it was at the last contact. */
+  readonly #facts = new Map<string, ClusterFacts>();
+  #namespaceCount = 0;
   #outputs: OutputReader | undefined;
   #exportedAtMs = 0;
   /** Whether its export said so when the stored terms were last replaced. */
@@ -109,6 +116,7 @@ export class Site implements Member {
       api.remove("namespaces", "kube-system");
       api.put("namespaces", { metadata: { name: "kube-system" } });
     }
+    api.put("namespaces", { metadata: { name: "causeway-system" } });
     api.put(CRDS, { metadata: { name: SERVICE_ENTRIES } });
     this.cluster.setMember(id, {});
     this.#deploy();
@@ -220,6 +228,7 @@ export class Site implements Member {
     const { api } = this.cluster;
     for (const kind of [EXPORTS, IMPORTS, POLICIES, SERVICE_ENTRIES, "services", SLICES])
       for (const key of api.keys(kind)) api.remove(kind, key);
+    this.#namespaceCount += 1;
     api.remove("namespaces", "shop");
     api.put("namespaces", { metadata: { name: "shop" } });
     if (this.daemon === undefined) this.#received.clear();
@@ -251,11 +260,12 @@ export class Site implements Member {
   }
 
   async start(random: Random): Promise<void> {
-    const { clock } = this.#options;
+    const { clock, keepsHistory } = this.#options;
     const { api, client, instanceUid } = this.cluster;
     const member = memberRecord(this.id, { instanceUid });
     this.#outputs = new this.product.OutputReader(this.id, api);
-    this.daemon = await this.product.start({ member, client, clock, random, hasIstio: true });
+    this.script.actions.push({ kind: "restart", atMs: clock.wall() });
+    this.daemon = await this.product.start({ member, client, clock, random, hasIstio: true, keepsHistory });
   }
 
   async stop(): Promise<void> {
@@ -310,6 +320,21 @@ export class Site implements Member {
       else this.#received.delete(other.id);
   }
 
+  /** Records for its script what it can learn now, and which clusters its clients reach. */
+  noteScript(sites: readonly Site[], homeOf: (address: string) => string): void {
+    const { service, clock, keepsHistory } = this.#options;
+    if (this.daemon === undefined || !keepsHistory) return;
+    for (const other of sites) {
+      const isConnected = this.isConnectedTo(other);
+      const known = isConnected ? other.#describeFacts() : this.#facts.get(other.id);
+      const isGranted = !this.#revoked.has(other.id);
+      const facts = known ?? { ...other.#describeFacts(), isExported: false };
+      this.#facts.set(other.id, { ...facts, isConnected, isGranted });
+    }
+    this.script.update({ clusters: new Map(this.#facts) }, clock.wall());
+    this.script.observe({ import: this.cluster.reached(service, HTTP.name).map(homeOf) }, clock.wall());
+  }
+
   readOutputs(): Promise<Outputs> {
     return this.#outputs!.read(this.daemon ?? assert.fail("no daemon runs"));
   }
@@ -337,6 +362,18 @@ export class Site implements Member {
 
   get #annotations(): Readonly<Record<string, string>> {
     return this.annotation === undefined ? {} : { [TERM_ANNOTATION]: this.annotation.value };
+  }
+
+  #describeFacts(): ClusterFacts {
+    return {
+      isConnected: true,
+      isExported: this.isExported,
+      isGranted: true,
+      working: this.cluster.podsOf(this.#options.service).map(({ address }) => address),
+      broken: [],
+      term: this.annotation?.value ?? "",
+      identity: `${this.#options.number} ${this.#namespaceCount}`,
+    };
   }
 
   #describe(): Received {

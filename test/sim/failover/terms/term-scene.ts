@@ -11,12 +11,15 @@ import { makeState } from "../../../resolve/builders.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { type Log, logOf, memberRecord } from "../gossip.ts";
 import { Promotion, spreadPromotions } from "../judge/promotions.ts";
+import { checkHistory } from "../judge-history.ts";
 import { SECOND_MS, WRITTEN_MS } from "../scene.ts";
 import { expectNone, judgeSites, judgeStart, watchWrite } from "./judge-sites.ts";
 import { type Annotation, type Backup, Site } from "./site.ts";
 import { type Annotations, type TermProduct, TODAY } from "./versions.ts";
 
 const GREEDY = memberRecord(parseClusterId("greedy"));
+/** A promotion reaches all connected clusters within this time. */
+const REACTION_MS = 6_000;
 
 export interface InstallOptions {
   readonly side?: number;
@@ -34,6 +37,8 @@ export class TermScene implements AsyncDisposable {
   /** The present installation of each cluster. */
   readonly sites: Site[] = [];
   readonly service: ServiceName;
+  /** Whether the daemons keep a history, for {@link judgeHistories}. Must be set before the first installation. */
+  keepsHistory = false;
   readonly #random: Random;
   readonly #product: TermProduct;
   readonly #promotions: Promotion[] = [];
@@ -42,7 +47,8 @@ export class TermScene implements AsyncDisposable {
   /** Annotations that were set without consent. They are no promotions, until an export gets term 0. */
   readonly #stray = new Map<Promotion, Site>();
   #otherLogs: readonly Log[] = [];
-  #installations = 0;
+  /** All installations so far. */
+  readonly #installations: Site[] = [];
 
   constructor(service: ServiceName, random: Random, product = TODAY) {
     this.service = service;
@@ -71,9 +77,10 @@ export class TermScene implements AsyncDisposable {
     await former?.stop();
     former?.cluster.close();
     await this.clock.advance(SECOND_MS); // Each export is younger than the one before.
-    this.#installations += 1;
-    const { service, clock } = this;
-    const site = new Site({ id, number: this.#installations, service, clock, rules, product });
+    const { service, clock, keepsHistory } = this;
+    const number = this.#installations.length + 1;
+    const site = new Site({ id, number, service, clock, rules, product, keepsHistory });
+    this.#installations.push(site);
     site.side = side;
     site.isRevoked = former?.isRevoked ?? false;
     site.cluster.onWrite = () => watchWrite(site, service, this.#promotions);
@@ -199,12 +206,33 @@ export class TermScene implements AsyncDisposable {
   async settle(waitMs = 0): Promise<void> {
     await this.#exchange();
     await this.clock.advance(waitMs);
+    this.#noteScripts();
     await this.#exchange();
     await this.clock.advance(WRITTEN_MS);
+    this.#noteScripts();
     for (const site of this.sites) spreadPromotions(this.sites.filter((other) => site.isConnectedTo(other)));
     for (const site of this.sites) site.noteExports(this.sites);
     for (const site of this.sites) site.backUp();
     await judgeSites(this.sites, this.service);
+  }
+
+  /**
+   * @param firstFaultMs when the script first did more than promote with all contexts, or restart a daemon
+   * @param isHealed whether all clusters have worked for longer than any hold
+   */
+  async judgeHistories(firstFaultMs: number, isHealed = false): Promise<void> {
+    for (const site of this.sites) {
+      if (site.daemon?.history === undefined) continue;
+      const problems = isHealed ? (await site.readOutputs()).problems.map(({ code }) => code) : undefined;
+      // Only another promotion helps clients whose primary is lost.
+      const isDown = problems?.some((code) => code === "NothingReady" || code === "AttachedServiceDown");
+      const healed = problems && !isDown ? { problems } : undefined;
+      await checkHistory(this, site.daemon.history, site.script, {
+        reactionMs: REACTION_MS,
+        firstFaultMs,
+        healed,
+      });
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -214,8 +242,14 @@ export class TermScene implements AsyncDisposable {
     }
   }
 
+  #noteScripts(): void {
+    const homeOf = (address: string) => this.#installations.find((site) => site.isHome(address))!.id;
+    for (const site of this.sites) site.noteScript(this.sites, homeOf);
+  }
+
   async #exchange(): Promise<void> {
     for (let round = 0; round < 3; round += 1) {
+      this.#noteScripts();
       await this.clock.advance(SECOND_MS);
       for (const site of this.sites) site.receiveFrom(this.sites, this.#otherLogs);
       for (const { daemon } of this.sites) await daemon?.settled();

@@ -7,6 +7,8 @@ import type { Annotation, Site } from "./site.ts";
 import { TermScene } from "./term-scene.ts";
 
 export const TERM_STEPS = 14;
+/** Longer than any hold and failback. */
+const HEALED_MS = 1_000 * SECOND_MS;
 /** The last one joins late, and has the smallest id. */
 const IDS = ["east", "west", "north", "aster"].map(parseClusterId);
 
@@ -31,12 +33,14 @@ export class TermWorld implements AsyncDisposable {
   readonly #random: Random;
   readonly #setup: ReturnType<typeof drawSetup>;
   readonly #scene: TermScene;
+  #firstFaultMs = Infinity;
 
   constructor(seed: string) {
     this.#random = seededRandom(seed);
     this.#setup = drawSetup(this.#random);
     // The daemons have their own random numbers, so that the changes of a seed stay the same when their code changes.
     this.#scene = new TermScene(this.#setup.service, seededRandom(`${seed} daemon`));
+    this.#scene.keepsHistory = true;
   }
 
   async begin(): Promise<void> {
@@ -58,9 +62,22 @@ export class TermWorld implements AsyncDisposable {
       scene.isOrdinary && scene.isWhole && this.#random() < 0.8 ? this.#ordinaryChanges : this.#changes;
     const index = this.steps.push("a change fails") - 1;
     let step: string | undefined;
+    const startMs = scene.clock.wall();
     while (step === undefined) step = await pick(this.#random, changes)(pick(this.#random, scene.sites));
     this.steps[index] = step;
     await scene.settle(pick(this.#random, [0, 0, 0, 0, 1_000 * SECOND_MS]));
+    const isHarmless = changes === this.#ordinaryChanges && /^promote|restarts$/.test(step);
+    if (!isHarmless) this.#firstFaultMs = Math.min(this.#firstFaultMs, startMs);
+    await scene.judgeHistories(this.#firstFaultMs);
+  }
+
+  async end(): Promise<void> {
+    const scene = this.#scene;
+    this.steps.push("all clusters run with pods, and are admitted and connected");
+    await this.#heal();
+    for (const site of scene.sites) site.setPods(2);
+    await scene.settle(HEALED_MS);
+    await scene.judgeHistories(this.#firstFaultMs, true);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,0 +1,174 @@
+/** Judges the history of one cluster by what the script did, and by the clusters that its clients reached. */
+import type { History, ReportedEntry } from "../../../../src/history/entry.ts";
+import type { Action, ActionKind, Reach, Script } from "./script.ts";
+
+/** The script notices its own actions, and the daemon writes a move, within this time. */
+const SLACK_MS = 3_000;
+/** From the manual: shorter spills are omitted, and so are the exports that a daemon learns of at first. */
+const OMITTED_MS = 30_000;
+
+const FAULTS: readonly ActionKind[] = ["disconnect", "breakPods"];
+const PODS: readonly ActionKind[] = ["breakPods", "changePods", "replace"];
+
+interface Wording {
+  readonly pattern: RegExp;
+  /** The script must have taken one of these actions, and not undone it. */
+  readonly names: readonly ActionKind[];
+  /** It may follow its action after any time, and the cluster must have had a fault. */
+  readonly isRecovery?: true;
+}
+
+/** The first one that matches a cause applies. */
+const WORDINGS: readonly Wording[] = [
+  { pattern: /is reachable again/, names: ["connect"] },
+  { pattern: /has recovered|failback|respond again|failed endpoints|recently/, names: [], isRecovery: true },
+  { pattern: /unreachable, and/, names: ["breakPods", "replace"] },
+  { pattern: /unreachable/, names: ["disconnect"] },
+  { pattern: /primary|standby/, names: ["promote", "replace", "refuse", "unexport", "restart", "grant"] },
+  { pattern: /no longer exports/, names: ["unexport"] },
+  { pattern: /exports it again|is imported now|began to export/, names: ["export", "grant"] },
+  { pattern: /no longer revoked|granted .* again|can be used from here/, names: ["grant"] },
+  { pattern: /is revoked|no longer granted|cannot be used from here/, names: ["refuse"] },
+  { pattern: /no longer drained|back in use/, names: ["undrain"] },
+  { pattern: /is draining/, names: ["drain"] },
+  { pattern: /are paused/, names: ["pause"] },
+  { pattern: /pause has ended/, names: ["resume"] },
+  {
+    pattern: /refuses? connections|not respond|has failed while|have failed while/,
+    names: ["breakPods", "replace"],
+  },
+  { pattern: /endpoints?\b/, names: PODS },
+];
+
+export interface Expectations {
+  /** A move that an action causes follows it within this time. */
+  readonly reactionMs: number;
+  /** When the script first did something harmful that its actions do not show. */
+  readonly firstFaultMs?: number;
+  /** All faults and holds are over. The listed problems remain, as `status` reports them. */
+  readonly healed?: { readonly problems: readonly string[] } | undefined;
+}
+
+interface Report extends History {
+  readonly entries: readonly ReportedEntry[];
+  readonly nowMs: number;
+}
+
+/** @returns a message for each violation */
+export function judgeHistory(script: Script, report: Report, expectations: Expectations): readonly string[] {
+  const { actions, reaches } = script;
+  const { entries } = report;
+  const { reactionMs, firstFaultMs = Infinity, healed } = expectations;
+  const faultMs = Math.min(firstFaultMs, actions.find(({ kind }) => FAULTS.includes(kind))?.atMs ?? Infinity);
+  const failures = entries.filter(({ level }) => level === "warning" || level === "critical");
+  const about = (entry: ReportedEntry, text: string): string => `"${entry.message}" at ${entry.atMs} ${text}`;
+  return [
+    ...[...reaches].flatMap(([client, each]) => findOmissions(client, each, actions, report)),
+    ...entries
+      .filter(({ kind }) => kind === "move")
+      .flatMap((entry) => judgeCauses(entry, actions, reactionMs).map((text) => about(entry, text))),
+    ...failures
+      .filter(({ atMs }) => atMs < faultMs - SLACK_MS)
+      .map((each) => about(each, "follows no fault")),
+    ...failures
+      .filter(({ lasting, code = "" }) => healed && lasting && !healed.problems.includes(code))
+      .map((each) => about(each, "is ongoing after the healing")),
+  ];
+}
+
+function findOmissions(
+  client: string,
+  reaches: readonly Reach[],
+  actions: readonly Action[],
+  { entries, dropped, beganMs, nowMs }: Report,
+): readonly string[] {
+  const moves = entries.filter(
+    ({ kind, attached, services, message }) =>
+      kind === "move" &&
+      message.startsWith("Traffic") &&
+      (attached ? services.some((each) => each.endsWith(`/${client}`)) : client === "import"),
+  );
+  const unrecorded = [
+    { atMs: 0, endMs: Math.max(beganMs, ...dropped.map(({ untilMs }) => untilMs)) },
+    ...entries.filter(({ kind }) => kind === "gap"),
+  ];
+  const isSpill = (at: number): boolean => {
+    const [before, reach, next] = [reaches[at - 1], reaches[at]!, reaches[at + 1]];
+    const isShort = (next?.afterMs ?? nowMs) - reach.atMs <= OMITTED_MS;
+    const isOfPods = actions.some(({ kind, atMs }) => PODS.includes(kind) && isNear(atMs, reach, OMITTED_MS));
+    return (
+      before !== undefined && before.clusters.length > 0 && hasGrown(before, reach) && isShort && isOfPods
+    );
+  };
+  const isLearned = (at: number): boolean =>
+    actions.some(
+      ({ kind, atMs }) =>
+        kind === "restart" &&
+        isNear(atMs, reaches[at]!, OMITTED_MS) &&
+        hasGrown(reaches[at - 1]!, reaches[at]!),
+    );
+  return reaches.flatMap((reach, at) => {
+    const before = reaches[at - 1];
+    if (before === undefined || moves.some(({ atMs }) => isNear(atMs, reach, SLACK_MS))) return [];
+    const isUnrecorded = unrecorded.some(
+      ({ atMs, endMs = atMs }) => atMs <= reach.atMs && endMs + SLACK_MS >= reach.afterMs,
+    );
+    const endsSpill = isSpill(at - 1) && reaches[at - 2]!.clusters.join() === reach.clusters.join();
+    if (isUnrecorded || isSpill(at) || endsSpill || isLearned(at)) return [];
+    return `no entry at ${reach.atMs} for ${client}: from [${before.clusters.join()}] to [${reach.clusters.join()}]`;
+  });
+}
+
+function hasGrown(before: Reach, after: Reach): boolean {
+  return before.clusters.every((cluster) => after.clusters.includes(cluster));
+}
+
+/** Whether a time is at most `leadMs` before a change. */
+function isNear(timeMs: number, { afterMs, atMs }: Reach, leadMs: number): boolean {
+  return timeMs >= afterMs - leadMs && timeMs <= atMs + SLACK_MS;
+}
+
+function judgeCauses(
+  { message, atMs }: ReportedEntry,
+  all: readonly Action[],
+  reactionMs: number,
+): readonly string[] {
+  const actions = all.filter((action) => action.atMs <= atMs + SLACK_MS);
+  const causes = causesOf(message).map((text) => ({ text, ...findNamed(text, actions, atMs) }));
+  const invented = causes.filter(({ named }) => named.length === 0);
+  if (invented.length > 0) return invented.map(({ text }) => `names what the script did not do: ${text}`);
+  const recent = actions.filter((action) => action.atMs >= atMs - reactionMs);
+  const [first] = recent;
+  if (first === undefined || first.atMs > atMs || !message.startsWith("Traffic")) return [];
+  const isOnly = recent.every(({ kind, cluster }) => kind === first.kind && cluster === first.cluster);
+  // A new contact and a new daemon reveal earlier actions, and a hold or a failback ends at any time.
+  const reveals = first.kind === "connect" || first.kind === "restart";
+  const isNamed = causes.some(({ named, isRecovery }) => reveals || isRecovery || named.includes(first));
+  return isOnly && !isNamed ? [`does not name its only action: ${first.kind} ${first.cluster ?? ""}`] : [];
+}
+
+function causesOf(message: string): readonly string[] {
+  const [, causes] =
+    /^.*?(?<!last resort): (.*)$/.exec(message.replace(/\. Writes to Kubernetes.*/, "")) ?? [];
+  // The text of a refused address has advice of its own.
+  const parts = causes?.replace(/(cannot be used from here) \(.*\)/, "$1").split("; ") ?? [];
+  return parts.filter((text) => text !== "the failover continues");
+}
+
+function findNamed(
+  text: string,
+  actions: readonly Action[],
+  atMs: number,
+): { readonly named: readonly Action[]; readonly isRecovery: boolean } {
+  const { names = [], isRecovery = false } = WORDINGS.find(({ pattern }) => pattern.test(text)) ?? {};
+  const words = new Set(text.split(/\W+/));
+  // A promotion can be made in any cluster.
+  const concerns = ({ cluster }: Action): boolean =>
+    cluster === undefined || words.has(cluster) || names.includes("promote");
+  const isInEffect = ({ kind, undoneMs = Infinity }: Action): boolean =>
+    names.includes(kind) && undoneMs >= atMs - SLACK_MS;
+  // A drain or another primary also takes the traffic away, so that a failback follows.
+  const isRecoveredFrom = ({ kind }: Action): boolean =>
+    FAULTS.includes(kind) || (/failback/.test(text) && kind !== "export" && kind !== "changePods");
+  return { named: actions.filter(concerns).filter(isRecovery ? isRecoveredFrom : isInEffect), isRecovery };
+}

@@ -1,0 +1,113 @@
+/** Records what a script does to a service, as one cluster can learn of it, and which clusters its clients reach. */
+
+/** What the script has made of a cluster. */
+export interface ClusterFacts {
+  readonly isConnected: boolean;
+  readonly isExported: boolean;
+  readonly isGranted: boolean;
+  readonly isDrained?: boolean;
+  /** The addresses of its working pods. */
+  readonly working: readonly string[];
+  /** The addresses of the pods that are not ready, or fail the health check. */
+  readonly broken: readonly string[];
+  /** Changes with each edit of its term. */
+  readonly term: string;
+  /** Changes if the cluster is replaced, or gets other addresses, so that any of the above may seem to change. */
+  readonly identity: string;
+}
+
+export interface Facts {
+  readonly clusters: ReadonlyMap<string, ClusterFacts>;
+  readonly isPaused?: boolean;
+}
+
+/** For each state that a script can change: the action that ends it, and the one that begins it. */
+const SWITCHES = {
+  isConnected: ["disconnect", "connect"],
+  isExported: ["unexport", "export"],
+  isGranted: ["refuse", "grant"],
+  isDrained: ["undrain", "drain"],
+} as const;
+
+export type ActionKind =
+  | (typeof SWITCHES)[keyof typeof SWITCHES][number]
+  | "breakPods"
+  | "changePods"
+  | "promote"
+  | "replace"
+  | "pause"
+  | "resume"
+  | "restart";
+
+export interface Action {
+  readonly kind: ActionKind;
+  readonly cluster?: string;
+  readonly atMs: number;
+  /** When the script took the opposite action. */
+  undoneMs?: number;
+}
+
+/** The clusters that the clients of a Service have reached since some time between `afterMs` and `atMs`. */
+export interface Reach {
+  readonly clusters: readonly string[];
+  readonly afterMs: number;
+  readonly atMs: number;
+}
+
+const ABSENT: ClusterFacts = {
+  isConnected: true,
+  isExported: false,
+  isGranted: true,
+  working: [],
+  broken: [],
+  term: "",
+  identity: "",
+};
+
+export class Script {
+  readonly actions: Action[] = [];
+  /** By client: the name of an attached Service, or `import`. */
+  readonly reaches = new Map<string, Reach[]>();
+  #facts: Facts = { clusters: new Map() };
+  #observedMs = 0;
+
+  /** Derives the actions from what has changed since the last call. */
+  update(facts: Facts, atMs: number): void {
+    const before = this.#facts;
+    this.#facts = facts;
+    if (!before.isPaused !== !facts.isPaused) this.#switch(["resume", "pause"], facts.isPaused, atMs);
+    for (const [cluster, is] of facts.clusters) {
+      const was = before.clusters.get(cluster) ?? { ...ABSENT, identity: is.identity };
+      for (const field of Object.keys(SWITCHES) as (keyof typeof SWITCHES)[])
+        if (!was[field] !== !is[field]) this.#switch(SWITCHES[field], is[field], atMs, cluster);
+      if (was.term !== is.term) this.actions.push({ kind: "promote", cluster, atMs });
+      if (was.identity !== is.identity) this.actions.push({ kind: "replace", cluster, atMs });
+      const kind = comparePods(was, is);
+      if (kind !== undefined) this.actions.push({ kind, cluster, atMs });
+    }
+  }
+
+  observe(reached: Readonly<Record<string, readonly string[]>>, atMs: number): void {
+    for (const [client, all] of Object.entries(reached)) {
+      const [reaches, clusters] = [this.reaches.getOrInsert(client, []), [...new Set(all)].sort()];
+      if (reaches.at(-1)?.clusters.join() !== clusters.join())
+        reaches.push({ clusters, afterMs: this.#observedMs, atMs });
+    }
+    this.#observedMs = atMs;
+  }
+
+  #switch(kinds: readonly ActionKind[], isOn: boolean | undefined, atMs: number, cluster?: string): void {
+    const last = this.actions.findLast((each) => kinds.includes(each.kind) && each.cluster === cluster);
+    if (last !== undefined) last.undoneMs = atMs;
+    this.actions.push({ kind: kinds[isOn ? 1 : 0]!, ...(cluster && { cluster }), atMs });
+  }
+}
+
+function comparePods(was: ClusterFacts, is: ClusterFacts): ActionKind | undefined {
+  const hasLost = was.working.some((address) => !is.working.includes(address));
+  // Pods that are deleted without contact stay in use, and fail.
+  if (hasLost && (is.working.length === 0 || !is.isConnected)) return "breakPods";
+  if (is.broken.some((address) => was.working.includes(address))) return "breakPods";
+  const isSame = was.working.join() === is.working.join() && was.broken.join() === is.broken.join();
+  return isSame ? undefined : "changePods";
+}
