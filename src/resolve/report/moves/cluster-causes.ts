@@ -145,7 +145,7 @@ function findLoss(comparison: Comparison, hasNewRules: boolean): Cause | undefin
   if (standing === "excluded") return hasNewRules ? undefined : findExclusion(comparison);
   // An exclusion hides the other eligibilities, so they are not new when it ends.
   if (standingOf(was) !== "excluded") {
-    if (standing === "lost") return because("peerLost", lostText(comparison));
+    if (standing === "lost") return because("peerLost", lostText(comparison, hasNewRules));
     if (standing === "unresponsive") return because("podsFailed");
     if (standing === "drained") return because("drainBegan");
     if (standing === "held" && standingOf(was) === "normal") return because("holdBegan");
@@ -155,9 +155,11 @@ function findLoss(comparison: Comparison, hasNewRules: boolean): Cause | undefin
 }
 
 /** A cluster keeps its traffic while only its daemon is silent. It loses it when its endpoints fail too. */
-function lostText({ exporter, was, is }: Comparison): string {
-  const hasFailed = was.eligibility.kind === "responsive" && is.pods.failed > 0;
-  return hasFailed ? `is unreachable, and ${failedText(exporter, is.pods)}` : "is unreachable";
+function lostText({ exporter, was, is }: Comparison, hasNewRules: boolean): string {
+  if (was.eligibility.kind !== "responsive" || hasNewRules) return "is unreachable";
+  const pods =
+    is.pods.failed > 0 ? failedText(exporter, is.pods) : "its endpoints are no longer known to respond";
+  return `is unreachable, and ${pods}`;
 }
 
 /** An export can give up its traffic for a promotion that this cluster does not follow. */
