@@ -1,15 +1,17 @@
+import type { Subject } from "../../history/entry.ts";
 import type { AttachmentChange } from "../../kubernetes/reconcile/controller-context.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
-import { type Cause, causeOf, selectCauses, type Use } from "../../resolve/report/moves/causes.ts";
+import { type Cause, canSpill, causeOf, selectCauses, type Use } from "../../resolve/report/moves/causes.ts";
 import {
   type Conditions,
   conditionsOf,
   findClusterCauses,
 } from "../../resolve/report/moves/cluster-causes.ts";
 import { listText } from "../../text/printable.ts";
-import { isLearned, type ReportedChange } from "../logging/move-tracker.ts";
-import type { Moves } from "./moves.ts";
+import { isLearned, type ReportedChange, SPILL_DELAY_MS } from "../logging/move-tracker.ts";
+import type { Move, Moves } from "./moves.ts";
 
 /** What the next result of an attached Service is compared with. */
 interface Known {
@@ -20,14 +22,28 @@ interface Known {
   isLearning: boolean;
 }
 
-/** Finds the moves of attached Services. */
+/** A spill that is not recorded yet. Until then, results are compared with the one before it. */
+interface Spill {
+  readonly move: Move;
+  readonly atMs: number;
+  readonly view: ImportedService;
+  readonly latest: Known;
+}
+
+/** Finds the moves of attached Services. All times are wall clock. */
 export class AttachedMoves {
   readonly #moves: Moves;
   /** By import, and by Service. */
   readonly #known = new Map<ServiceName | undefined, Map<ServiceName, Known>>();
+  /** The oldest first. */
+  readonly #spills = new Map<ServiceName, Spill>();
 
   constructor(moves: Moves) {
     this.#moves = moves;
+  }
+
+  get unreportedSinceMs(): number {
+    return this.#spills.values().next().value?.atMs ?? Infinity;
   }
 
   importChanged({ service, ofService: causes, isLearning }: ReportedChange): void {
@@ -43,32 +59,43 @@ export class AttachedMoves {
   }
 
   attachmentChanged({ service, before, after, view }: AttachmentChange, atMs: number): void {
-    const subject = { kind: "move", attached: true, service } as const;
-    const known = this.#take(service, before?.import);
+    this.recordSpills(atMs);
+    const subject = subjectOf(service);
+    const old = this.#take(service, before?.import);
     if (after === undefined || view === undefined) {
+      this.#spills.delete(service);
       if (this.#moves.isFailedOver(subject)) this.#moves.ended(subject, atMs);
       return;
     }
-    const next = { report: after, conditions: conditionsOf(view), ofImport: [], isLearning: false };
-    this.#known.getOrInsertComputed(after.import, () => new Map()).set(service, next);
-    const isComparable = known !== undefined && known.report.import === after.import;
-    const findCauses = (): readonly Cause[] => {
-      if (!isComparable) return [];
-      const ofService = known.ofImport.length > 0 ? known.ofImport : findRuleChange(known.report, after);
-      // With this mode, a standby has no endpoints in the view, as if its pods had failed.
-      if (after.mode === "all-pods" && ofService.some(({ kind }) => kind === "promotion")) return ofService;
-      return [...ofService, ...findClusterCauses(known.conditions, view, ofService, atMs)];
-    };
-    if (!isComparable || targetsOf(known.report).join() === targetsOf(after).join()) {
-      this.#moves.changed(subject, view, atMs, findCauses);
+    const known = before?.import === after.import ? old : undefined;
+    const latest = { report: after, conditions: conditionsOf(view), ofImport: [], isLearning: false };
+    const findCauses = (): readonly Cause[] => (known ? listChanges(known, after, view, atMs) : []);
+    const move = known && findMove(known, after, findCauses);
+    if (known && move?.isSpill) {
+      const first = this.#spills.get(service);
+      const begun = { move: first?.move.to === move.to ? first.move : move, atMs: first?.atMs ?? atMs };
+      this.#spills.set(service, { ...begun, view, latest });
+      this.#remember({ ...known, ofImport: [] });
       return;
     }
-    const [from, to] = [known.report, after].map((each) => listText(targetsOf(each)) || "nothing");
-    const causes = selectCauses(findCauses(), useOf(known.report), useOf(after));
-    const isPartial = targetsOf(after).some((cluster) => targetsOf(known.report).includes(cluster));
-    if (known.isLearning && isLearned({ isPartial, causes })) return;
-    const isToNothing = after.shares.length === 0;
-    this.#moves.moved(subject, { from: from!, to: to!, causes, port: undefined, isToNothing }, view, atMs);
+    this.#spills.delete(service);
+    this.#remember(latest);
+    if (move) this.#moves.moved(subject, move, view, atMs);
+    else this.#moves.changed(subject, view, atMs, findCauses);
+  }
+
+  /** Records the spills that have lasted long enough. */
+  recordSpills(nowMs: number): void {
+    for (const [service, { move, atMs, view, latest }] of this.#spills) {
+      if (nowMs - atMs < SPILL_DELAY_MS) return;
+      this.#spills.delete(service);
+      this.#remember({ ...latest, ofImport: this.#take(service, latest.report.import)?.ofImport ?? [] });
+      this.#moves.moved(subjectOf(service), move, view, atMs);
+    }
+  }
+
+  #remember(known: Known): void {
+    this.#known.getOrInsertComputed(known.report.import, () => new Map()).set(known.report.service, known);
   }
 
   #take(service: ServiceName, imported: ServiceName | undefined): Known | undefined {
@@ -78,6 +105,43 @@ export class AttachedMoves {
     if (ofImport?.size === 0) this.#known.delete(imported);
     return known;
   }
+}
+
+function subjectOf(service: ServiceName): Subject {
+  return { kind: "move", attached: true, service };
+}
+
+function findMove(
+  known: Known,
+  after: AttachmentReport,
+  findCauses: () => readonly Cause[],
+): (Move & { readonly isSpill: boolean }) | undefined {
+  const [was, is] = [targetsOf(known.report), targetsOf(after)];
+  if (was.join() === is.join()) return undefined;
+  const causes = selectCauses(findCauses(), useOf(known.report), useOf(after));
+  const kept = was.filter((cluster) => is.includes(cluster));
+  const isPartial = kept.length > 0;
+  if (known.isLearning && isLearned({ isPartial, causes })) return undefined;
+  return {
+    from: listText(was) || "nothing",
+    to: listText(is) || "nothing",
+    causes,
+    port: undefined,
+    isToNothing: is.length === 0,
+    isSpill: isPartial && kept.length === was.length && causes.every(canSpill),
+  };
+}
+
+function listChanges(
+  known: Known,
+  after: AttachmentReport,
+  view: ImportedService,
+  atMs: number,
+): readonly Cause[] {
+  const ofService = known.ofImport.length > 0 ? known.ofImport : findRuleChange(known.report, after);
+  // With this mode, a standby has no endpoints in the view, as if its pods had failed.
+  if (after.mode === "all-pods" && ofService.some(({ kind }) => kind === "promotion")) return ofService;
+  return [...ofService, ...findClusterCauses(known.conditions, view, ofService, atMs)];
 }
 
 function findRuleChange(before: AttachmentReport, after: AttachmentReport): readonly Cause[] {

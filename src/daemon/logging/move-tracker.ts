@@ -13,7 +13,7 @@ import type { Clock } from "../../runtime/clock.ts";
 import { Timers } from "../../runtime/timers.ts";
 
 /** A spill is reported only if it lasts this long. During a rollout, it usually ends sooner. */
-const SPILL_DELAY_MS = 30_000;
+export const SPILL_DELAY_MS = 30_000;
 /** For this time after its first result, this daemon may still be learning the exports of a service, and their distances. */
 const LEARNING_MS = 30_000;
 /** For further services, the return of an export is reported like a new one. */

@@ -67,6 +67,11 @@ export function selectCauses(changes: readonly Cause[], before: Use, after: Use)
   return selected.length === 0 && isOfOneCluster ? changes : selected;
 }
 
+/** Whether a cause can make a farther tier share the traffic in an ordinary rollout. */
+export function canSpill({ kind }: Cause): boolean {
+  return kind === "podsFailed" || kind === "podsRemoved";
+}
+
 /** Empty if no cause is known. */
 export function causesText(causes: readonly Cause[]): string {
   return [...new Set(causes.map(({ text }) => text))].join("; ");

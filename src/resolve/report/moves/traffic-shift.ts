@@ -4,7 +4,7 @@ import { samplesOf } from "../../table/compact-endpoints.ts";
 import { activeText } from "../../traffic/failover-text.ts";
 import { isSharedAt, routesOf, tierOf } from "../../traffic/routes.ts";
 import { isTerminating } from "../availability.ts";
-import { type Cause, selectCauses, type Use } from "./causes.ts";
+import { type Cause, canSpill, selectCauses, type Use } from "./causes.ts";
 import { conditionsOf, findClusterCauses } from "./cluster-causes.ts";
 import { nearestRoute, useOf } from "./port-route.ts";
 
@@ -57,8 +57,7 @@ export function findShift(
     causes,
     port,
     isPartial: is.shares.keys().some((cluster) => was.shares.has(cluster)),
-    isSpill:
-      beginsSharing(change) && causes.every(({ kind }) => kind === "podsFailed" || kind === "podsRemoved"),
+    isSpill: beginsSharing(change) && causes.every(canSpill),
   };
 }
 
