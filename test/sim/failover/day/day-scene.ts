@@ -270,7 +270,12 @@ export class DayScene implements AsyncDisposable {
   #factsOf(site: DaySite): ClusterFacts {
     const isWest = site === this.west;
     const drain = site.annotations.get(DRAIN_ANNOTATION);
-    const works = (address: string) => site.pods.get(address) === "ready" && !(isWest && this.refusesDaemon);
+    const refusing = site.ready.filter(
+      (host) =>
+        (isWest && this.refusesDaemon) ||
+        this.#ports.some(({ targetPort }) => this.isStarting({ host, port: targetPort })),
+    );
+    const works = (address: string) => site.pods.get(address) === "ready" && !refusing.includes(address);
     const present = [...site.pods.keys()].filter((address) => site.pods.get(address) !== "terminating");
     return {
       isConnected: !isWest || this.#contact.verdict !== "unreachable",
@@ -279,6 +284,7 @@ export class DayScene implements AsyncDisposable {
       isDrained: drain === "true" || Date.parse(drain ?? "") > this.clock.wall(),
       working: present.filter(works),
       broken: present.filter((address) => !works(address)),
+      refusing,
       term: site.annotations.get(TERM_ANNOTATION) ?? "",
       identity: isWest ? this.access.prefix : "",
     };

@@ -10,6 +10,8 @@ export interface ClusterFacts {
   readonly working: readonly string[];
   /** The addresses of the pods that are not ready, or fail the health check. */
   readonly broken: readonly string[];
+  /** Those of them that are ready, but refuse the daemon's connections. */
+  readonly refusing?: readonly string[];
   /** Changes with each edit of its term. */
   readonly term: string;
   /** Changes if the cluster is replaced, or gets other addresses, so that any of the above may seem to change. */
@@ -108,6 +110,7 @@ function comparePods(was: ClusterFacts, is: ClusterFacts): ActionKind | undefine
   // Pods that are deleted without contact stay in use, and fail.
   if (hasLost && (is.working.length === 0 || !is.isConnected)) return "breakPods";
   if (is.broken.some((address) => was.working.includes(address))) return "breakPods";
+  if (is.refusing?.some((address) => !was.refusing?.includes(address))) return "breakPods";
   const isSame = was.working.join() === is.working.join() && was.broken.join() === is.broken.join();
   return isSame ? undefined : "changePods";
 }
