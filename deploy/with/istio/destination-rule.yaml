@@ -15,3 +15,5 @@ spec:
       consecutive5xxErrors: 5
       # The default of 10 % is too low to eject a whole cluster.
       maxEjectionPercent: 100
+      # If all endpoints are ejected, sidecars use them anyway. With the default of 0, every request would fail.
+      minHealthPercent: 1
