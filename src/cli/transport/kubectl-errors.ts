@@ -13,14 +13,15 @@ const STATUS_BY_REASON: ReadonlyMap<string, number> = new Map([
 
 /**
  * Go's HTTP/2 client reports this if the server has not processed a request, as after a GOAWAY, and the body cannot be sent again.
+ * It also reports PROTOCOL_ERROR in this way, although a server can send that code after it has processed the request.
  * @see https://www.rfc-editor.org/rfc/rfc9113#section-8.7
  */
-const NOT_PROCESSED = "http2: Transport: cannot retry err";
+const NOT_PROCESSED = /http2: Transport: cannot retry err \[[^\]]*(GOAWAY|REFUSED_STREAM|conn not usable)/;
 const CONNECTION_CUT = /connection reset|broken pipe|\bEOF\b|GOAWAY|stream error/;
 
 /** Whether the server has certainly not carried out a failed request, so that it can be repeated even if it is a creation. */
 export function wasNotProcessed(error: unknown): boolean {
-  return causeOf(error).includes(NOT_PROCESSED);
+  return NOT_PROCESSED.test(causeOf(error));
 }
 
 /** Whether the server was reached, and has then closed the connection or the stream. */

@@ -32,6 +32,7 @@ type Fault = (request: Http2ServerRequest) => void;
 const refuse: Fault = ({ stream }) => stream.close(constants.NGHTTP2_REFUSED_STREAM);
 const goAway: Fault = ({ stream }) => stream.session!.goaway(constants.NGHTTP2_NO_ERROR, stream.id! - 2);
 const reset: Fault = ({ stream }) => stream.close(constants.NGHTTP2_INTERNAL_ERROR);
+const protocolError: Fault = ({ stream }) => stream.close(constants.NGHTTP2_PROTOCOL_ERROR);
 
 /** Makes a gateway the current context. It plays one of `faults` for each request, and lists in `answered` the other requests. */
 async function useGateway(t: TestContext, bodyOf: (url: string) => object = () => ({ items: [] })) {
@@ -102,6 +103,16 @@ test("after a reset, the first read and a check of permissions are repeated, but
     /Cannot create ConfigMap shop\/custom: .*stream error/,
   );
   assert.equal(answered.length, 2);
+});
+
+test("a creation and a JSON patch are not repeated after a protocol error, because the server may have applied them", async (t) => {
+  const { faults, answered } = await useGateway(t);
+  await using kubectl = new Kubectl("east");
+  faults.push(protocolError);
+  await assert.rejects(kubectl.api.create(CONFIG_MAP), /PROTOCOL_ERROR/);
+  faults.push(protocolError);
+  await assert.rejects(kubectl.api.patchStatus("ClusterSetMember", { name: "east" }, [{}]), /PROTOCOL_ERROR/);
+  assert.deepEqual(answered, []);
 });
 
 test("a gateway that refuses every attempt ends the request with its error", async (t) => {
