@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { NAMED_SETTINGS } from "../../../src/config/config.ts";
+import { blankSettingWarnings } from "../../../src/config/misreadings.ts";
 import { parseManifests } from "../../support/manifests.ts";
 import { useKubectl } from "../cluster.ts";
 import { findHelm, objectOf } from "./helm.ts";
@@ -53,6 +54,18 @@ for (const [major, helm] of Object.entries(helms))
     assert.deepEqual(warningsIn(output, "# "), WARNINGS);
     const data = objectOf(parseManifests(output), "ConfigMap/causeway").data as { "daemon.yaml": string };
     assert.partialDeepStrictEqual(parse(data["daemon.yaml"]), { zone: 1, network: 8, region: false });
+  });
+
+for (const [major, helm] of Object.entries(helms))
+  test(`with Helm ${major}, the chart warns of a blank list that allows more than its last entry did`, async () => {
+    const warningsFor = async (input: string) =>
+      (await helm.ok(TEMPLATE, [], { input })).match(/(?<=^# WARNING: config\.).*/gm) ?? [];
+    assert.deepEqual(
+      await warningsFor("config: {grants: , dns: {allow: , zones: }, xds: {allow: }}"),
+      ["dns.allow", "grants", "xds.allow"].flatMap(blankSettingWarnings),
+    );
+    const limited = "{xds: {enabled: true, allow: [10.0.0.0/8]}, config: {xds: {allow: }}}";
+    assert.deepEqual(await warningsFor(limited), []);
   });
 
 test("helm install prints the warnings in its notes, with the correction", async () => {

@@ -19,6 +19,14 @@ daemon, so the chart must not refuse them. The arguments are the root context, t
   {{- if regexMatch `\.grants(\[\d+\])?\.(namespaces|addresses)$` $path }}
     {{- $warning = printf "%s has no value, so the default applies: write [] if it should be empty, or remove the key" $path }}
   {{- end }}
+  {{- /* These lists allow more without any entry than with one. */}}
+  {{- $effects := dict "config.grants" "the default grant applies to all clusters" "config.dns.allow" "all clients are allowed" }}
+  {{- if not ($root.Values.xds).allow }}
+    {{- $_ := set $effects "config.xds.allow" "all clients are allowed" }}
+  {{- end }}
+  {{- with get $effects $path }}
+    {{- $warning = printf "%s has no value, so %s: add an entry, or remove the key" $path . }}
+  {{- end }}
 {{- else if and (hasPrefix "config." $path) (not (kindIs "string" $value)) }}
   {{- /* Helm reads YAML 1.1, in which 010 is the number 8, and no is false. A template never sees the text that was typed. */}}
   {{- $numbers := `Ms|Seconds?|Percent|Bytes|\.(sample|workers|slip|every|maxStreams|portOnNodes|maxServices|minReady|weight|failures|successes)` }}
