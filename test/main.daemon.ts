@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { createServer } from "node:net";
+import { createServer as createHttpServer } from "node:http";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -35,11 +36,7 @@ describe("main", () => {
     await issue("old", authority.issueCluster({ ...names, notAfterMs: Date.now() - 60_000 }));
     await write("ca.crt", authority.certificatePem);
     // No API server listens at this address.
-    await write(
-      "kubeconfig",
-      `{clusters: [{name: c, cluster: {server: "http://127.0.0.1:1"}}], users: [{name: u, user: {token: t}}],
-        contexts: [{name: x, context: {cluster: c, user: u}}], current-context: x}`,
-    );
+    await writeKubeconfig("kubeconfig", 1, "t");
     settings = `{clusterId: east, kubernetes: {kubeconfig: ${folder}/kubeconfig}, lameduckSeconds: 0,
         tls: {certificateFile: ${folder}/tls.crt, keyFile: ${folder}/tls.key},
         trust: [{caFile: ${folder}/ca.crt, clusters: ["*"]}], dns: {listen: "127.0.0.1:0"},
@@ -51,6 +48,13 @@ describe("main", () => {
   async function write(name: string, content: string): Promise<string> {
     await writeFile(join(folder, name), content);
     return join(folder, name);
+  }
+  function writeKubeconfig(name: string, port: number, token: string): Promise<string> {
+    return write(
+      name,
+      `{clusters: [{name: c, cluster: {server: "http://127.0.0.1:${port}"}}], users: [{name: u, user: {token: ${token}}}],
+        contexts: [{name: x, context: {cluster: c, user: u}}], current-context: x}`,
+    );
   }
   async function issue(
     name: string,
@@ -226,6 +230,24 @@ describe("main", () => {
       await ended;
     });
   }
+
+  test("the daemon uses a token that was replaced in its kubeconfig, without a restart", async (t) => {
+    const received = new Set<string | undefined>();
+    await using api = createHttpServer((request, response) => {
+      received.add(request.headers.authorization);
+      response.writeHead(401).end();
+    });
+    await once(api.listen(0, "127.0.0.1"), "listening");
+    const { port } = api.address() as AddressInfo;
+    const kubeconfig = await writeKubeconfig("rotated", port, "expired");
+    const { child, ended } = start("--config", config, "--kubernetes-kubeconfig", kubeconfig);
+    t.after(() => child.kill("SIGKILL"));
+    await until("the daemon sends the old token", () => received.has("Bearer expired"));
+    await writeKubeconfig("rotated", port, "new");
+    await until("the daemon sends the new token", () => received.has("Bearer new"));
+    child.kill("SIGTERM");
+    await ended;
+  });
 
   test("SIGTERM ends the daemon with status 0 while it waits for its API server, and all output is JSON", async () => {
     const { child, ended, output } = start("--config", config);
