@@ -78,6 +78,8 @@ export function buildTimeline(histories: readonly HistoryDocument[], range: stri
   // Nothing is known about any lane while no cluster recorded. The lanes of those clusters have their own gaps.
   const recorders = histories.map(({ cluster }) => cluster);
   const unrecorded = findCommonGaps(spans, recorders).map((span) => withTexts(span));
+  // The period can begin exactly with a history, which the notes must then name too.
+  const sinceSeconds = (nowMs - shown.fromMs) / 1_000 + 1;
   return escapeStrings({
     ...shown,
     nowMs,
@@ -93,7 +95,7 @@ export function buildTimeline(histories: readonly HistoryDocument[], range: stri
       ...(rows.length > MAX.rows
         ? [`kubectl causeway history lists ${rows.length - MAX.rows} earlier entries`]
         : []),
-      ...listNotes(histories.map((each) => ({ ...each, sinceSeconds: (nowMs - shown.fromMs) / 1_000 }))),
+      ...listNotes(histories.map((each) => ({ ...each, sinceSeconds }))),
     ],
   });
 }

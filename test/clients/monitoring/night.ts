@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { DEMO_HOST } from "../../../src/demo/ports.ts";
 import { timeText } from "../../../src/runtime/format-time.ts";
 import { exportService, unexportService } from "../../daemon/demo-clusters.ts";
+import { eventually } from "../../support/eventually.ts";
 import { causeway } from "../../support/run-command.ts";
 import { CONTEXTS } from "../operate/demo.ts";
 import type { Shop } from "./shop.ts";
@@ -60,6 +61,8 @@ function listSteps({ demo, east, west, kubectl }: Shop): readonly Step[] {
 
 /** @returns the lines of the log, the oldest first */
 export async function stageNight(shop: Shop): Promise<readonly string[]> {
+  for (const service of SERVICES)
+    await eventually(`${service} answers`, async () => (await request(shop, service)).ok);
   const lines: string[] = [];
   const stop = new AbortController();
   const clients = SERVICES.map((service) => sendRequests(shop, service, stop.signal));
@@ -77,16 +80,10 @@ export async function stageNight(shop: Shop): Promise<readonly string[]> {
 }
 
 /** @returns a line for each period in which requests from north have failed */
-async function sendRequests(
-  { north }: Shop,
-  service: string,
-  signal: AbortSignal,
-): Promise<readonly string[]> {
+async function sendRequests(shop: Shop, service: string, signal: AbortSignal): Promise<readonly string[]> {
   const periods: { fromMs: number; toMs: number; reason: string }[] = [];
   while (!signal.aborted) {
-    const response = await fetch(
-      `http://${DEMO_HOST}:${north.ports.client}/${service}.shop.svc.clusterset.local`,
-    );
+    const response = await request(shop, service);
     const [reason, nowMs, last] = [(await response.text()).trim(), Date.now(), periods.at(-1)];
     if (!response.ok && last !== undefined && nowMs - last.toMs < SAME_FAILURE_MS) last.toMs = nowMs;
     else if (!response.ok) periods.push({ fromMs: nowMs, toMs: nowMs, reason });
@@ -96,6 +93,10 @@ async function sendRequests(
     ({ fromMs, toMs, reason }) =>
       `${timeText(fromMs)}  Requests from north to ${service} failed for ${secondsText(toMs - fromMs)}. ${reason}`,
   );
+}
+
+function request({ north }: Shop, service: string): Promise<Response> {
+  return fetch(`http://${DEMO_HOST}:${north.ports.client}/${service}.shop.svc.clusterset.local`);
 }
 
 function secondsText(ms: number): string {

@@ -99,7 +99,7 @@ function headline(summary, nowMs) {
       "p",
       { class: "length" },
       icon(level),
-      count > 1 ? `${count} times, ${length} in all` : `for ${length}`,
+      count > 1 ? [length, h("small", null, `in all, ${count} times`)] : `for ${length}`,
     ),
     note(`${periodText(summary)} · ${state}`),
   );
