@@ -50,6 +50,7 @@ export interface Expectations {
 }
 
 interface Report extends History {
+  readonly cluster: string;
   readonly entries: readonly ReportedEntry[];
   readonly nowMs: number;
 }
@@ -69,6 +70,8 @@ export function judgeHistory(script: Script, report: Report, expectations: Expec
       .flatMap((entry) => judgeCauses(entry, actions, reactionMs).map((text) => about(entry, text))),
     ...failures
       .filter(({ atMs }) => atMs < faultMs - SLACK_MS)
+      // After a promotion, Kubernetes keeps sending traffic to the own pods of an attached Service.
+      .filter(({ attached, code }) => !(attached && code === "SecondPrimary"))
       .map((each) => about(each, "follows no fault")),
     ...failures
       .filter(({ lasting, code = "" }) => healed && lasting && !healed.problems.includes(code))
@@ -80,7 +83,7 @@ function findOmissions(
   client: string,
   reaches: readonly Reach[],
   actions: readonly Action[],
-  { entries, dropped, beganMs, nowMs }: Report,
+  { cluster, entries, dropped, beganMs, nowMs }: Report,
 ): readonly string[] {
   const moves = entries.filter(
     ({ kind, attached, services, message }) =>
@@ -114,7 +117,10 @@ function findOmissions(
       ({ atMs, endMs = atMs }) => atMs <= reach.atMs && endMs + SLACK_MS >= reach.afterMs,
     );
     const endsSpill = isSpill(at - 1) && reaches[at - 2]!.clusters.join() === reach.clusters.join();
-    if (isUnrecorded || isSpill(at) || endsSpill || isLearned(at)) return [];
+    const isOfNamespace = actions.some(
+      (each) => each.kind === "replace" && each.cluster === cluster && isNear(each.atMs, reach, SLACK_MS),
+    );
+    if (isUnrecorded || isOfNamespace || isSpill(at) || endsSpill || isLearned(at)) return [];
     return `no entry at ${reach.atMs} for ${client}: from [${before.clusters.join()}] to [${reach.clusters.join()}]`;
   });
 }
