@@ -33,9 +33,27 @@ export function refuseSlices(cluster: TestCluster, namespace: string): Promise<A
 }
 
 /** Applies a JSON Patch to each EndpointSlice that is written in one namespace, until disposal. */
-export async function mutateSlices(
+export function mutateSlices(
   cluster: TestCluster,
   namespace: string,
+  patch: readonly object[],
+): Promise<AsyncDisposable> {
+  return mutate(cluster, namespace, SLICE_WRITES, patch);
+}
+
+/** Applies a JSON Patch to each new pod in one namespace, until disposal. */
+export function mutatePods(
+  cluster: TestCluster,
+  namespace: string,
+  patch: readonly object[],
+): Promise<AsyncDisposable> {
+  return mutate(cluster, namespace, { apiGroups: [""], operations: ["CREATE"], resources: ["pods"] }, patch);
+}
+
+async function mutate(
+  cluster: TestCluster,
+  namespace: string,
+  rule: object,
   patch: readonly object[],
 ): Promise<AsyncDisposable> {
   await using parts = new AsyncDisposableStack();
@@ -46,7 +64,7 @@ export async function mutateSlices(
       patch: btoa(JSON.stringify(patch)),
     }),
   );
-  parts.use(await register(cluster, namespace, "mutating", webhook, SLICE_WRITES));
+  parts.use(await register(cluster, namespace, "mutating", webhook, rule));
   return parts.move();
 }
 

@@ -8,9 +8,9 @@ import { log } from "../log.ts";
 import { downloadModule, ISTIOD_MODULE } from "../programs/build.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
 
-/** These addresses are in the network namespace of a node, so their ports are free. */
+/** These ports are in the network namespace of a node, so they are free. */
 const HTTP = "127.0.0.1:15014";
-const XDS = "127.0.0.1:15010";
+const XDS_PORT = 15_010;
 
 /** An Envoy cluster, listener, route configuration or list of endpoints, as far as the tests read it. */
 export interface EnvoyResource {
@@ -34,11 +34,16 @@ export interface EnvoyResource {
   }[];
 }
 
+/** Creates Istio's CRDs and its namespace. */
+export async function installIstioCrds({ kubectl }: TestCluster): Promise<void> {
+  const istio = await downloadModule("istio.io/istio", ISTIOD_MODULE);
+  await kubectl.ok("create -f", [`${istio}/manifests/charts/base/files/crd-all.gen.yaml`]);
+  await kubectl.ok("create namespace istio-system");
+}
+
 /** Installs Causeway in both clusters, Istio's CRDs and the pod `client` in east, and `orders` in west. */
 export async function installBesideIstio(shell: Shell, east: TestCluster, west: TestCluster): Promise<void> {
-  const istio = await downloadModule("istio.io/istio", ISTIOD_MODULE);
-  await east.kubectl.ok("create -f", [`${istio}/manifests/charts/base/files/crd-all.gen.yaml`]);
-  await east.kubectl.ok("create namespace istio-system");
+  await installIstioCrds(east);
   await Promise.all([east, west].map((each) => shell.run(`causeway install --image ${IMAGE}`, each)));
   await shell.run("causeway join --contexts east,west");
   await startShop(shell, west, east);
@@ -68,7 +73,7 @@ export async function startIstiod(
     `--kubeconfig=${await writeNodeKubeconfig(cluster)}`,
     `--clusterID=${id}`,
     `--httpAddr=${HTTP}`,
-    `--grpcAddr=${XDS}`,
+    `--grpcAddr=:${XDS_PORT}`,
     "--httpsAddr=",
     "--secureGRPCAddr=",
     "--monitoringAddr=",
@@ -107,7 +112,7 @@ export async function sidecarConfig(
   const output = await cluster.inside([
     process.execPath,
     script,
-    XDS,
+    `127.0.0.1:${XDS_PORT}`,
     HTTP,
     podIp,
     cluster.id,

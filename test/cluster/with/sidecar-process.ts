@@ -4,18 +4,14 @@
  */
 import { once } from "node:events";
 import { fromJson, toBinary } from "@bufbuild/protobuf";
-import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { StructSchema } from "@bufbuild/protobuf/wkt";
 import { Client, credentials } from "@grpc/grpc-js";
+import { field } from "./proto-field.ts";
 
 const ADS = "/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources";
 /** Numbers of fields in envoy.config.core.v3.Node and in envoy.service.discovery.v3.DiscoveryRequest. */
 const NODE = { id: 1, metadata: 3 };
 const REQUEST = { node: 2, resourceNames: 3, typeUrl: 4 };
-
-function field(number: number, value: string | Uint8Array): Uint8Array {
-  return new BinaryWriter().tag(number, WireType.LengthDelimited).bytes(Buffer.from(value)).finish();
-}
 
 const [xds, debug, podIp, clusterId, ...clusters] = process.argv.slice(2);
 const node = Buffer.concat([
