@@ -32,7 +32,7 @@ const AMBIENT_WARNING: ClusterWarning = {
   reason: "ServiceEntriesInAmbient",
   object: "istio.serviceEntries",
   message:
-    "In Istio's ambient mode, a ServiceEntry and a derived Service compete for each ClusterSet IP, so connections can fail: stop writing ServiceEntries and delete them, see deploy/with/istio/README.md. Sidecars then lose mutual TLS to imports",
+    "In Istio's ambient mode, a ServiceEntry and a derived Service compete for each ClusterSet IP, so connections can fail: stop writing ServiceEntries and delete them, see deploy/with/istio/sidecars.md. Sidecars then lose mutual TLS to imports",
 };
 
 /**

@@ -212,7 +212,7 @@ test("with ServiceEntries, verify passes under STRICT", async () => {
 test("/status lists the target of a plain Envoy", async () => {
   await untilPasses("a replica to list the client", async () => {
     const pods = await east.pods("causeway-system", "app.kubernetes.io/name=causeway");
-    const statuses = await Promise.all(pods.map(({ metadata }) => readDaemonStatus(metadata.name!)));
+    const statuses = await Promise.all(pods.map(({ metadata }) => readDaemonStatus(metadata.name)));
     const clients = statuses.flatMap(({ xds }) => xds.clients);
     const client = clients.find(({ targets }) => targets.includes(`${ORDERS}:80`));
     assert.match(client?.userAgent ?? assert.fail(JSON.stringify(clients)), /^envoy/);

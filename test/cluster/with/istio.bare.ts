@@ -91,7 +91,7 @@ async function repairMissedEndpoints(): Promise<void> {
     const services = (await requestIstiod(east, "/debug/mcsz")) as Record<string, unknown>[];
     assert.equal(services.filter((each) => each.ClusterSetVIP).length, 2);
   });
-  const page = readFileSync(`${shell.folder}/deploy/with/istio/README.md`, "utf8");
+  const page = readFileSync(`${shell.folder}/deploy/with/istio/sidecars.md`, "utf8");
   const [remedy] = /kubectl -n shop annotate endpointslices [^`]+/.exec(page)!;
   const logged = readFileSync(`${east.facts.folder}/istiod.log`, "utf8");
   for (const cluster of [east, west])
