@@ -11,6 +11,7 @@ import type { ObjectMeta } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import type { Priority } from "../reconcile/priority.ts";
 import { ReconcileOutcome, type ReconcileResult } from "../reconcile/reconcile-result.ts";
+import { SkippedRuns } from "../reconcile/skipped-runs.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import { derivedKey, importOf } from "../service-import/derived-service.ts";
 import { type ServiceEntrySpec, serviceEntrySpecs, serviceInEntryName } from "./service-entry-spec.ts";
@@ -44,6 +45,7 @@ export class ServiceEntryController {
   readonly #context: ControllerContext;
   readonly #dnsZone: string;
   readonly #entries: Informer<ServiceEntryObject>;
+  readonly #skipped: SkippedRuns;
   readonly #keysByService = new KeyIndex<ServiceName>();
   readonly #errors = new Map<ServiceName, string>();
 
@@ -54,8 +56,9 @@ export class ServiceEntryController {
     this.queue = new WorkQueue({
       ...context,
       name: "serviceEntries",
-      reconcile: (key, signal) => this.#reconcile(parseServiceName(key), signal),
+      reconcile: (key, signal, priority) => this.#reconcile(parseServiceName(key), signal, priority),
     });
+    this.#skipped = new SkippedRuns(this.queue);
     this.#entries = informers.start(SERVICE_ENTRIES, (raw) => this.#decode(raw));
     this.#entries.onChange((key, next, previous) => this.#entryChanged(key, next, previous));
     this.#entries.onState(() => this.enqueueAll());
@@ -69,6 +72,7 @@ export class ServiceEntryController {
   }
 
   enqueueAll(): void {
+    if (this.#context.isLeader()) this.#skipped.enqueue();
     for (const { service } of this.#context.resolver.table.values())
       this.queue.add(service, { priority: "background" });
     for (const service of this.#keysByService.values()) this.queue.add(service, { priority: "background" });
@@ -128,7 +132,8 @@ export class ServiceEntryController {
     }
   }
 
-  async #reconcile(service: ServiceName, signal: AbortSignal): Promise<ReconcileResult> {
+  async #reconcile(service: ServiceName, signal: AbortSignal, priority: Priority): Promise<ReconcileResult> {
+    if (!this.#context.isLeader()) this.#skipped.record(service, priority, () => this.#isApplied(service));
     const outcome = new ReconcileOutcome();
     const mayWrite = this.#context.isLeader() && this.#entries.state === "synced";
     const conflict = mayWrite ? await this.#reconcileEntries(service, outcome, signal) : undefined;
@@ -137,6 +142,17 @@ export class ServiceEntryController {
     if (error === undefined) this.#errors.delete(service);
     else this.#errors.set(service, error);
     return result;
+  }
+
+  /** Whether the ServiceEntries of a service have the planned endpoints. */
+  #isApplied(service: ServiceName): boolean {
+    const { resolver, cluster } = this.#context;
+    const imported = resolver.table.get(service);
+    const specs = imported && serviceEntrySpecs(imported, cluster, this.#dnsZone);
+    return [...(specs ?? [])].every(
+      ([name, spec]) =>
+        this.#entries.get(objectKey(namespaceOf(service), name))?.specDigest === digestOf(spec),
+    );
   }
 
   /** @returns a message if a ServiceEntry of another controller has the name or the host that the service needs */

@@ -17,6 +17,7 @@ import { SERVICE_IMPORTS } from "../objects/resources.ts";
 import type { ServiceImportObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { EndpointsConditions } from "../reconcile/endpoints-conditions.ts";
+import type { Priority } from "../reconcile/priority.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import { derivedKey } from "./derived-service.ts";
@@ -33,6 +34,7 @@ export interface ImportRun {
   readonly schema: KindSchema | undefined;
   readonly outcome: ReconcileOutcome;
   readonly signal: AbortSignal;
+  readonly priority: Priority;
 }
 
 /** Writes ServiceImports. Those of other controllers are never changed. */

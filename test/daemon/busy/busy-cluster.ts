@@ -21,6 +21,8 @@ const WRITE_MS = 20;
 
 export interface Write {
   readonly atMs: number;
+  readonly resource: string;
+  readonly name: string | undefined;
   /** For an EndpointSlice: the name of its import or attached Service. */
   readonly sliceOf: string | undefined;
 }
@@ -42,6 +44,8 @@ export class BusyCluster implements AsyncDisposable {
   /** The writes that have begun since {@link settle}. */
   readonly writes: Write[] = [];
   readonly daemons: SimulatedDaemon[] = [];
+  /** Whether the next daemons write ServiceEntries. */
+  hasIstio = false;
   readonly #exports = new Map([WEST, NORTH].map((id) => [id, new Map<ServiceName, ServiceExportState>()]));
   #lostSinceMs: number | undefined;
   #podCount = 0;
@@ -53,9 +57,17 @@ export class BusyCluster implements AsyncDisposable {
   }
 
   async start(isLeader = true, program = SimulatedDaemon): Promise<SimulatedDaemon> {
-    const { api: client, clock, queried } = this;
+    const { api: client, clock, queried, hasIstio } = this;
     const member = memberRecord(EAST);
-    const daemon = await program.start({ member, client, clock, queried, isLeader, random: () => 0.5 });
+    const daemon = await program.start({
+      member,
+      client,
+      clock,
+      queried,
+      hasIstio,
+      isLeader,
+      random: () => 0.5,
+    });
     this.daemons.push(daemon);
     this.#setMembers();
     this.sendExports();
@@ -118,7 +130,7 @@ export class BusyCluster implements AsyncDisposable {
     this.api.fault = ({ verb, resource, name }) => {
       if (["get", "list", "watch"].includes(verb)) return undefined;
       const sliceOf = resource === SLICES ? this.#ownerOf(name) : undefined;
-      this.writes.push({ atMs: this.clock.now(), sliceOf });
+      this.writes.push({ atMs: this.clock.now(), resource, name, sliceOf });
       return this.clock.sleep(WRITE_MS).then(() => undefined);
     };
   }

@@ -2,9 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nameOf, type ServiceName } from "../../../src/model/names.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
-import { MEMBERS, SLICES } from "../../kubernetes/world.ts";
+import { CRDS, MEMBERS, SLICES } from "../../kubernetes/world.ts";
 import { NORTH, WEST } from "../../resolve/builders.ts";
 import type { SimulatedDaemon } from "../../sim/failover/daemon.ts";
+import { SERVICE_ENTRIES } from "../../sim/failover/judge/clients.ts";
 import { BusyCluster, preferring, servicesNamed } from "./busy-cluster.ts";
 
 const CHURNING = servicesNamed("churning-", 200);
@@ -65,6 +66,17 @@ for (const [cause, fail] of Object.entries(FAILOVERS))
       `${cluster.countWritesAheadOf(MOVING)} writes`,
     );
   });
+
+test("the drain of a cluster that has a dead node is written before the pods that are being replaced", async () => {
+  await using cluster = new BusyCluster();
+  await startChurn(cluster);
+  FAILOVERS["a dead node"]!(cluster);
+  await cluster.churn(CHURNING, 600);
+  cluster.writes.length = 0;
+  FAILOVERS["a drain"]!(cluster);
+  await cluster.churn(CHURNING, 1_000);
+  assert.ok(cluster.countWritesAheadOf(MOVING) <= FEW_WRITES, `${cluster.countWritesAheadOf(MOVING)} writes`);
+});
 
 test("one unready pod does not overtake the pods of services in use", async () => {
   await using cluster = new BusyCluster();
@@ -165,6 +177,23 @@ for (const [event, handOver] of Object.entries(HANDOVERS))
     assert.ok(cluster.countWritesAheadOf(inUse) <= FEW_WRITES, `${cluster.countWritesAheadOf(inUse)} writes`);
     assert.ok(cluster.countWritesAheadOf(all) <= 2 * FEW_WRITES, `${cluster.countWritesAheadOf(all)} writes`);
   });
+
+test("after a change of the leader, the ServiceEntries of a failover are written before any replaced pod", async () => {
+  await using cluster = new BusyCluster();
+  cluster.hasIstio = true;
+  cluster.api.put(CRDS, { metadata: { name: SERVICE_ENTRIES } });
+  cluster.setPods(NORTH, [...CHURNING, ...MOVING]);
+  cluster.setPods(WEST, MOVING);
+  const leader = await cluster.start();
+  await cluster.settle();
+  await HANDOVERS["a change of the leader"]!(cluster, leader);
+  cluster.writes.length = 0;
+  await cluster.churn(CHURNING, 300);
+  const written = cluster.writes.filter(
+    ({ resource, name = "" }) => resource === SERVICE_ENTRIES && name.includes("moving-"),
+  );
+  assert.equal(written.length, MOVING.length);
+});
 
 test("a new leader does not hurry the services whose failover its predecessor has written", async () => {
   await using cluster = new BusyCluster();
