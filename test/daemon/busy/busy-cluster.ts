@@ -163,7 +163,7 @@ export class BusyCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.api.fault = () => undefined;
-    for (const daemon of [...this.daemons]) await this.stop(daemon);
+    for (const daemon of this.daemons.splice(0)) await daemon[Symbol.asyncDispose]();
   }
 
   #setMembers(): void {
