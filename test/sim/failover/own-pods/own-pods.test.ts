@@ -117,17 +117,17 @@ test("a node-local service keeps its pods, and is reported as critical only if t
 
 test("the surge pod of a rollout is not expected later, although it has refused at first", async () => {
   await using scene = await start();
-  const surge = podAt("10.1.1.2");
-  const listen = scene.network.fail(among([surge]), "refused");
-  scene.cluster.setPods(CART, [...OWN, surge]);
-  await scene.run(6_000);
+  const added = ["10.1.1.2", "10.1.2.2", "10.1.3.2"].map(podAt);
+  const listen = scene.network.fail(among(added), "refused");
+  for (const pods of [[...OWN, added[0]!], added]) {
+    scene.cluster.setPods(CART, pods);
+    await scene.run(5_000);
+  }
   listen();
-  await scene.run(1_000);
-  scene.cluster.setPods(CART, [...OWN.slice(1), surge]);
   await scene.run(20_000);
-  scene.cluster.setPods(CART, [...OWN.slice(1), { ...surge, ready: false, serving: false }]);
+  scene.cluster.setPods(CART, added.with(0, { ...added[0]!, ready: false, serving: false }));
   await scene.run(3_000);
-  assert.deepEqual(scene.reached(), addressesOf(OWN.slice(1)));
+  assert.deepEqual(scene.reached(), addressesOf(added.slice(1)));
 });
 
 test("whatif counts failed local pods as no replacement for the standby", async () => {
