@@ -8,7 +8,7 @@ import { ATTACH_ANNOTATION } from "../../src/model/well-known-labels.ts";
 import { addressesOf, among } from "../health/world.ts";
 import { CART } from "../resolve/builders.ts";
 import type * as daemons from "../sim/failover/daemon.ts";
-import { OwnScene, podAt } from "../sim/failover/own-pods/own-scene.ts";
+import { ENDPOINT_MS, OwnScene, podAt } from "../sim/failover/own-pods/own-scene.ts";
 import { seededRandom } from "../sim/world/random.ts";
 import { extractRelease, whyNoRelease } from "./source.ts";
 
@@ -19,6 +19,10 @@ const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-released-`);
 after(() => folder.remove());
 if (!skip) extractRelease(folder.path, "1130928e", ["test"]);
 
+async function importOldDaemon(): Promise<typeof daemons.SimulatedDaemon> {
+  return ((await import(`${folder.path}/test/sim/failover/daemon.ts`)) as typeof daemons).SimulatedDaemon;
+}
+
 for (const [policy, result] of [
   ["no policy", undefined],
   ["a policy that drops the daemon's packets", "timedOut"],
@@ -27,13 +31,12 @@ for (const [policy, result] of [
   test(`an upgrade from 0.10.0 under ${policy} moves nothing, rewrites no Service and causes no warning`, {
     skip,
   }, async () => {
-    const old = (await import(`${folder.path}/test/sim/failover/daemon.ts`)) as typeof daemons;
     await using scene = new OwnScene(seededRandom("upgrade"), DEFAULT_RULES);
     const { api } = scene.cluster;
     scene.export(CART, OWN, [podAt("10.2.1.1")]);
     scene.cluster.annotate("cart", { [ATTACH_ANNOTATION]: "cart" });
     if (result !== undefined) scene.network.fail(among(OWN), result);
-    await scene.restart(old.SimulatedDaemon);
+    await scene.restart(await importOldDaemon());
     await scene.run(10_000);
     assert.deepEqual([scene.hasSelector, scene.network.attempts.filter(among(OWN))], [true, []]);
     const readServices = () => structuredClone(api.keys("services").map((key) => api.get("services", key)));
@@ -48,3 +51,22 @@ for (const [policy, result] of [
     assert.ok(scene.network.attempts.some(among(OWN)));
     assert.deepEqual(readServices(), services);
   });
+
+test("an upgrade from 0.10.0 ignores the failures of local pods from before a rollback", {
+  skip,
+}, async () => {
+  await using scene = new OwnScene(seededRandom("rollback"), DEFAULT_RULES);
+  const standbys = [podAt("10.2.1.1")];
+  scene.export(CART, OWN, standbys);
+  await scene.restart();
+  await scene.run(ENDPOINT_MS);
+  scene.network.fail(among(OWN), "refused");
+  await scene.run(ENDPOINT_MS);
+  assert.deepEqual(scene.reached(), addressesOf(standbys));
+
+  await scene.restart(await importOldDaemon());
+  await scene.run(60_000);
+  await scene.restart();
+  await scene.run(ENDPOINT_MS, () => assert.deepEqual(scene.reached(), addressesOf(OWN)));
+  assert.deepEqual(await scene.listProblems(), []);
+});
