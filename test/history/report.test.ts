@@ -100,3 +100,23 @@ test("a failure whose end may have been dropped is ongoing only if the daemon st
   assert.equal(reportHistory(history, {}, [], 9).entries[0]!.lasting, undefined);
   assert.equal(reportHistory(history, {}, [away], 9).entries[0]!.lasting, true);
 });
+
+test("a move counts as unwritten only from the beginning of the failed writes to their end", () => {
+  const outage: Change = {
+    kind: "problem",
+    code: "ApiUnavailable",
+    level: "critical",
+    message: "",
+    atMs: 100_000,
+    unwrittenSinceMs: 90_000,
+  };
+  const isUnwritten = (atMs: number) => {
+    const changes = [change("shop/cart", atMs), outage, { ...outage, level: "ok", atMs: 200_000 } as const];
+    const { entries } = documentOf(
+      changes.toSorted((a, b) => a.atMs - b.atMs),
+      400_000,
+    );
+    return entries.find(({ kind }) => kind === "move")!.message.includes("should have moved");
+  };
+  assert.deepEqual([80_000, 95_000, 150_000, 210_000].map(isUnwritten), [false, true, true, false]);
+});

@@ -38,6 +38,8 @@ export class RecordingCluster implements AsyncDisposable {
   readonly api = this.cluster.api;
   /** The problems of the daemons themselves. */
   problems: readonly Problem[] = [];
+  /** The problems that only the leader has. */
+  leaderProblems: readonly Problem[] = [];
   readonly #processes = new Set<Process>();
   readonly #lease = { spec: { holderIdentity: 0 }, meta: { annotations: {} } };
   #leader: Process | undefined;
@@ -79,7 +81,8 @@ export class RecordingCluster implements AsyncDisposable {
     };
     const daemon = await SimulatedDaemon.start(options, ({ pipeline, kubernetes }) => {
       const parts = { self: EAST, client, clock, log: silentLog, pipeline, kubernetes, replica };
-      recorder = new HistoryRecorder({ ...parts, listProblems: () => this.problems });
+      const listProblems = () => [...this.problems, ...(replica.isLeader ? this.leaderProblems : [])];
+      recorder = new HistoryRecorder({ ...parts, listProblems });
     });
     const process = { daemon, recorder, leaseAnnotations };
     this.#processes.add(process);
