@@ -42,7 +42,18 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   dns: ["workers", "sockets", "respond", "table", "message"],
   http: ["page", "metrics", "status"],
   gossip: ["connections", "membership", "relays", "overlay", "logs", "session", "log-sync", "context"],
-  resolve: ["report", "attach", "traffic", "outputs", "return", "table", "selection", "terms", "merge"],
+  resolve: [
+    "moves",
+    "report",
+    "attach",
+    "traffic",
+    "outputs",
+    "return",
+    "table",
+    "selection",
+    "terms",
+    "merge",
+  ],
 };
 
 /**
@@ -110,7 +121,7 @@ function forbiddenImports(folder: string): ForbiddenImport[] {
 }
 
 /** Reports read where traffic goes from `resolve/traffic`, and must not work it out again. */
-const REPORTS = /^(cli|http|history|problems|resolve\/(report|forecast))(\/|$)/;
+const REPORTS = /^(cli|http|history|problems|resolve\/(moves|report|forecast))(\/|$)/;
 const NO_SELECTION: ForbiddenImport = {
   regex:
     "/(selection/(cluster-eligibility|endpoint-failures|plan|port-groups|tier-loads)|outputs/(endpoint-roles|plan-slices))",
@@ -118,7 +129,7 @@ const NO_SELECTION: ForbiddenImport = {
   allowTypeImports: true,
 };
 const NO_REPORTS: ForbiddenImport = {
-  regex: "(^\\.\\.?/|/resolve/)(report|forecast)/|^(\\.\\./)+(problems|history)/",
+  regex: "(^\\.\\.?/|/resolve/)(moves|report|forecast)/|^(\\.\\./)+(problems|history)/",
   message: "Code that decides where traffic goes may not import reports.",
 };
 

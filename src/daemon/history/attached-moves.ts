@@ -2,13 +2,9 @@ import type { Subject } from "../../history/entry.ts";
 import type { AttachmentChange } from "../../kubernetes/reconcile/controller-context.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
+import { type Cause, canSpill, causeOf, selectCauses, type Use } from "../../resolve/moves/causes.ts";
+import { type Conditions, conditionsOf, findClusterCauses } from "../../resolve/moves/cluster-causes.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
-import { type Cause, canSpill, causeOf, selectCauses, type Use } from "../../resolve/report/moves/causes.ts";
-import {
-  type Conditions,
-  conditionsOf,
-  findClusterCauses,
-} from "../../resolve/report/moves/cluster-causes.ts";
 import { listText } from "../../text/printable.ts";
 import { isLearned, type ReportedChange, SPILL_DELAY_MS } from "../logging/move-tracker.ts";
 import type { Move, Moves } from "./moves.ts";

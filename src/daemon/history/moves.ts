@@ -1,9 +1,9 @@
 import { type Change, type Entry, type Level, type Subject, subjectKey } from "../../history/entry.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
-import { type Cause, causesText, moveText } from "../../resolve/report/moves/causes.ts";
-import { isDown, listDisplaced } from "../../resolve/report/moves/port-route.ts";
-import type { Shift } from "../../resolve/report/moves/traffic-shift.ts";
+import { type Cause, causesText, moveText } from "../../resolve/moves/causes.ts";
+import { isDown, listDisplaced } from "../../resolve/moves/port-route.ts";
+import type { Shift } from "../../resolve/moves/traffic-shift.ts";
 
 export type Move = Pick<Shift, "from" | "to" | "causes" | "port"> & { readonly isToNothing: boolean };
 

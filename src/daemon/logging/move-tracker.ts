@@ -1,14 +1,14 @@
 import { LRUCache } from "lru-cache";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
-import type { Cause } from "../../resolve/report/moves/causes.ts";
+import type { Cause } from "../../resolve/moves/causes.ts";
 import {
   type Absence,
   type Circumstances,
   findServiceCauses,
   listMissing,
-} from "../../resolve/report/moves/service-causes.ts";
-import { findShift, type Shift } from "../../resolve/report/moves/traffic-shift.ts";
+} from "../../resolve/moves/service-causes.ts";
+import { findShift, type Shift } from "../../resolve/moves/traffic-shift.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { Timers } from "../../runtime/timers.ts";
 

@@ -1,6 +1,6 @@
 import type { Gossip } from "../../gossip/driver.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
-import type { Absence } from "../../resolve/report/moves/service-causes.ts";
+import type { Absence } from "../../resolve/moves/service-causes.ts";
 import type { ImportGrants } from "../../trust/import-grants.ts";
 
 /**

@@ -109,6 +109,19 @@ test("a first deployment is a failure only if no pod becomes ready within 10 min
   assert.match((await east.lines()).join("\n"), /^✗ shop\/cart: NothingReady: .*\(ongoing\)$/);
 });
 
+test("the outage of a new service continues after a restart of the daemon", async () => {
+  await using east = new RecordingCluster();
+  east.setWest({ isExported: false });
+  const first = await east.start();
+  setReady(east, 0);
+  await east.pass(40);
+  await east.stop(first);
+  await east.start();
+  await east.pass(60);
+  const lines = (await east.lines()).filter((line) => line.includes("NothingReady"));
+  assert.match(lines.join("\n"), /^✗ shop\/cart: NothingReady: .*\(ongoing\)$/);
+});
+
 test("a deleted export and a removed grant each have an entry with their own cause, and so have their returns", async () => {
   await using east = new RecordingCluster();
   await east.start();

@@ -1,10 +1,10 @@
 /** The causes that do not lie in the state of an exporting cluster: its export, the policy, the primary and a pause. */
 import { isDeepStrictEqual } from "node:util";
-import type { ImportedService } from "../../../model/imported-service.ts";
-import type { ClusterId } from "../../../model/names.ts";
-import { primaryOf } from "../../../model/term.ts";
-import { policyText } from "../../traffic/failover-text.ts";
-import { lossText } from "../term-report.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId } from "../../model/names.ts";
+import { primaryOf } from "../../model/term.ts";
+import { lossText } from "../report/term-report.ts";
+import { policyText } from "../traffic/failover-text.ts";
 import { type Cause, causeOf } from "./causes.ts";
 
 /** The kind and the text of the cause when an export disappears from an import, and the text when it returns. */
