@@ -89,6 +89,11 @@ export class ServiceEntryController {
     return this.#entries.state in UNAVAILABLE;
   }
 
+  /** Whether the last write for a service was refused, or another ServiceEntry has its host. Only the leader knows that. */
+  isUnwritten(service: ServiceName): boolean {
+    return this.#context.isLeader() && this.#errors.has(service);
+  }
+
   warnings(): readonly ClusterWarning[] {
     const { meshProxy } = this.#context.local.dataPlane.traits;
     return [...(meshProxy?.conflictsWithServiceEntries ? [AMBIENT_WARNING] : []), ...this.#listUnwritten()];

@@ -4,7 +4,7 @@ import { canSidecarsStay, sidecarProblem } from "../../problems/sidecar-problem.
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import type { ServiceEntryController } from "./service-entry-controller.ts";
 
-/** Finds the imports that Istio's sidecars may reach without a ServiceEntry. */
+/** Finds the imports that Istio's sidecars may reach without a ServiceEntry, or by an outdated one. */
 export class SidecarCheck {
   readonly #context: ControllerContext;
   readonly #entries: ServiceEntryController | undefined;
@@ -16,7 +16,8 @@ export class SidecarCheck {
   }
 
   mayStay(imported: ImportedService): boolean {
-    return this.#lacksEntries && canSidecarsStay(imported);
+    const isUnwritten = this.#entries?.isUnwritten(imported.service) === true;
+    return (this.#lacksEntries || isUnwritten) && canSidecarsStay(imported);
   }
 
   warnings(): readonly ClusterWarning[] {

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { JsonObject } from "../../../src/text/json.ts";
-import { HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
+import { CART, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { CRDS, World } from "../world.ts";
 
+const ENTRIES = "serviceentries.networking.istio.io";
 const INJECTED = { "istio-injection": "enabled" };
 const REVISION = { "istio.io/rev": "stable" };
 const IN_WEST = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
@@ -47,7 +48,25 @@ test("SidecarsWithoutServiceEntries ends only when ServiceEntries can be written
   world.begin();
   world.setExport(IN_WEST);
   assert.equal(await isReported(world, INJECTED), true);
-  world.api.put(CRDS, { metadata: { name: "serviceentries.networking.istio.io" } });
+  world.api.put(CRDS, { metadata: { name: ENTRIES } });
   await world.settle(600_000);
   assert.equal(await isReported(world, INJECTED), false);
+});
+
+test("importFacts reports that sidecars may stay while the ServiceEntry cannot be written", async () => {
+  await using world = World.create();
+  world.options = { serviceEntryZone: "clusterset.local" };
+  world.api.put(CRDS, { metadata: { name: ENTRIES } });
+  await world.opened();
+  world.begin();
+  world.setExport(IN_WEST);
+  const mayStay = () => world.kubernetes.importFacts(world.table.get(CART)!).sidecarsMayStay;
+  await world.settle();
+  assert.equal(mayStay(), undefined);
+  world.api.put(ENTRIES, {
+    metadata: { namespace: "shop", name: "own" },
+    spec: { hosts: ["cart.shop.svc.clusterset.local"] },
+  });
+  await world.settle();
+  assert.equal(mayStay(), true);
 });
