@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildOverview, type OverviewQuery } from "../../../src/http/page/overview.ts";
 import type { StatusFacts } from "../../../src/problems/facts.ts";
+import { sidecarProblem } from "../../../src/problems/sidecar-problem.ts";
 import {
   EAST,
   makeEndpoint,
@@ -132,4 +133,14 @@ test("buildOverview shows a failover as a warning, and a drain as a planned chan
   assert.equal(await rowWith(silentFor(WEST, 10_000)), "warning: Fewer clusters");
   const restriction = { kind: "draining", by: "itself", reason: "" } as const;
   assert.equal(await rowWith(makeFacts(WEST, { restriction })), "info: Moved by a drain");
+});
+
+test("buildOverview offers no command for the information about sidecars", async () => {
+  const { problems } = await overviewOf({
+    clusterWarnings: [sidecarProblem({ name: "kube-proxy", basis: "assumed" })],
+  });
+  assert.deepEqual(
+    problems.map(({ code, command }) => [code, command]),
+    [["SidecarsWithoutServiceEntries", undefined]],
+  );
 });

@@ -45,7 +45,7 @@ function problemRow(group, flags, views) {
       null,
       messages(group, ({ message, brief }) => brief ?? message),
       advice && severity !== "info" && h("p", null, `Next, ${advice}:`),
-      h("footer", null, h(Command, { command, flags }), runbookLink(runbook, "Runbook")),
+      h("footer", null, command && h(Command, { command, flags }), runbookLink(runbook, "Runbook")),
       group.primarySteps?.map((step) =>
         step.number === undefined
           ? primaryStep(step, views)
