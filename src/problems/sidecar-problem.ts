@@ -15,8 +15,8 @@ export function canSidecarsStay({ type, ports, namespaceExists }: ImportedServic
 }
 
 /** ServiceEntries do harm in ambient mode, so such a cluster needs other advice. */
-export function istioPage(dataPlane: DataPlaneStatus | undefined): string {
-  return dataPlane?.ambient ? "deploy/with/istio/gateways-and-ambient.md" : "deploy/with/istio/README.md";
+export function istioPage(isAmbient: boolean | undefined): string {
+  return isAmbient ? "deploy/with/istio/gateways-and-ambient.md" : "deploy/with/istio/README.md";
 }
 
 /** Names only a page: an istiod that sees all clusters must not get ServiceEntries, and the daemon cannot recognise it. */
@@ -24,6 +24,6 @@ export function sidecarProblem(dataPlane: DataPlaneStatus): ClusterWarning {
   return {
     reason: "SidecarsWithoutServiceEntries",
     object: "Istio",
-    message: `A Namespace is labelled for sidecars, and Causeway writes no ServiceEntries. After a drain, promotion or failover, HTTP and gRPC clients with sidecars may stay with the old cluster. See ${istioPage(dataPlane)}`,
+    message: `A Namespace is labelled for sidecars, and Causeway writes no ServiceEntries. After a drain, promotion or failover, HTTP and gRPC clients with sidecars may stay with the old cluster. See ${istioPage(dataPlane.ambient)}`,
   };
 }
