@@ -18,11 +18,18 @@ export class HeldClusters {
     return this.#find(service, cluster, isOutside ? HELD_OUTSIDE : HELD) !== undefined;
   }
 
-  /** Must be called with each result of a service. */
-  record(service: ServiceName, resolved: ImportedService | undefined, nowMs: number): void {
+  /**
+   * Must be called with each result of a service.
+   * @returns whether that result is outdated, because it assumed that `Freeze` covers an unreachable cluster that is held now
+   */
+  record(service: ServiceName, resolved: ImportedService | undefined, nowMs: number): boolean {
+    const before = this.#byService.get(service) ?? [];
     const held = resolved?.failover?.rules.onIsolation === "freeze" ? this.#heldIn(resolved, nowMs) : [];
     if (held.length > 0) this.#byService.set(service, held);
     else this.#byService.delete(service);
+    const isUnreachable = (id: ClusterId) =>
+      resolved?.clusters.some(({ cluster, verdict }) => cluster === id && verdict === "unreachable");
+    return held.some((each) => !before.includes(each) && isUnreachable(each.cluster));
   }
 
   list(): readonly StoredFailure[] {

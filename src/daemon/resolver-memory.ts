@@ -99,10 +99,15 @@ export class ResolverMemory {
   record(
     service: ServiceName,
     resolved: ImportedService | undefined,
-  ): { readonly imported: ImportedService | undefined; readonly nextChangeMs: number | undefined } {
+  ): {
+    readonly imported: ImportedService | undefined;
+    readonly nextChangeMs: number | undefined;
+    /** Recording has changed an input of the result. */
+    readonly isOutdated?: boolean;
+  } {
     const nowMs = this.#clock.now();
     this.sizes.recordImport(service, resolved);
-    this.#held.record(service, resolved, this.#clock.wall());
+    const isOutdated = this.#held.record(service, resolved, this.#clock.wall());
     const rolloutEndMs = this.#rollouts.update(service, this.table.get(service), resolved, nowMs);
     if (resolved === undefined) return { imported: undefined, nextChangeMs: undefined };
     const times = rolloutEndMs === undefined ? [] : [rolloutEndMs];
@@ -113,6 +118,7 @@ export class ResolverMemory {
     return {
       imported: rolloutEndMs === undefined ? resolved : { ...resolved, isRollingOut: true },
       nextChangeMs: times.length === 0 ? undefined : Math.min(...times),
+      isOutdated,
     };
   }
 
