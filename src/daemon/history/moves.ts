@@ -1,16 +1,12 @@
-import { type Change, type Entry, type Level, type Subject, subjectKey } from "../../history/entry.ts";
+import { type Level, type Subject, subjectKey } from "../../history/entry.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { type Cause, causesText, moveText } from "../../resolve/moves/causes.ts";
 import { isDown, listDisplaced } from "../../resolve/moves/port-route.ts";
 import type { Shift } from "../../resolve/moves/traffic-shift.ts";
+import { CONTINUES, type ObservedChange, type StoredFailovers } from "./stored-failovers.ts";
 
 export type Move = Pick<Shift, "from" | "to" | "causes" | "port"> & { readonly isToNothing: boolean };
-
-export interface ObservedChange extends Change {
-  /** A move that is no failure. It ends a failure that another process has stored, if there is one. */
-  readonly mayEndFailure?: boolean;
-}
 
 /** Traffic that failures keep from where it belongs. */
 interface Failover {
@@ -54,9 +50,11 @@ export class Moves {
       level = isToNothing ? "critical" : "warning";
       this.#failovers.set(subjectKey(subject), { subject, port: isNew ? port : old?.port, failed });
     } else this.#failovers.delete(subjectKey(subject));
-    const note = continuing && !isNew ? "; the failover continues" : "";
+    const note = continuing && !isNew ? CONTINUES : "";
     const message = moveText(from, to, causes) + note;
-    this.#record({ ...subject, level, message, atMs, mayEndFailure: level === "info" });
+    const ids = level === "info" ? listDisplaced(after, port) : undefined;
+    const displaced = ids && after.clusters.filter(({ cluster }) => ids.includes(cluster));
+    this.#record({ ...subject, level, message, atMs, displaced });
   }
 
   /**
@@ -91,13 +89,14 @@ export class Moves {
   }
 
   /** Takes over a failover that another process has stored. If it is over, this process has not seen its end. */
-  inherit(subject: Subject, { message }: Entry, imported: ImportedService | undefined, atMs: number): void {
+  inherit(
+    subject: Subject,
+    stored: StoredFailovers,
+    imported: ImportedService | undefined,
+    atMs: number,
+  ): void {
     if (this.isFailedOver(subject)) return;
-    const words = new Set(message.split(/[\s,:;()]+/));
-    // A cluster without any endpoint may never have had one, so it counts only if the entry names it.
-    const failed = (imported?.clusters ?? [])
-      .filter(({ cluster, endpoints }) => words.has(cluster) || endpoints.length > 0)
-      .map(({ cluster }) => cluster);
+    const failed = stored.selectFailed(subject, imported?.clusters ?? []).map(({ cluster }) => cluster);
     const continuing =
       imported?.namespaceExists && keepDisplaced({ subject, port: undefined, failed }, imported);
     if (continuing) this.#failovers.set(subjectKey(subject), continuing);

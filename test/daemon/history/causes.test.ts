@@ -213,3 +213,45 @@ for (const isWritten of [true, false])
       isWritten ? /Traffic moved .* no endpoints \(ongoing\)$/ : /should have moved.*ApiUnavailable/,
     );
   });
+
+for (const [pods, endpoints, expected] of [
+  ["are gone", [], "No longer imported"],
+  [
+    "terminate",
+    [makeEndpoint("10.1.0.1", { ready: false, serving: true, terminating: true })],
+    "Traffic moved from east to nothing",
+  ],
+] as const)
+  test(`the deletion of the last export names no false origin if its pods ${pods}`, async () => {
+    await using east = new RecordingCluster();
+    east.setWest({ isExported: false });
+    await east.start();
+    east.cluster.setPods(CART, endpoints);
+    await east.pass(10);
+    east.api.remove(EXPORTS, CART);
+    await east.pass(10);
+    assert.deepEqual(
+      (await east.lines()).filter((line) => line.includes("no longer exports")),
+      [`- shop/cart: ${expected}: east no longer exports it`],
+    );
+  });
+
+test("a planned move just after a restart does not end a failover whose cause lasts", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setRules(CART, PREFERS_WEST);
+  const first = await east.start();
+  east.setWest({ isReady: false });
+  await east.pass(60);
+  await east.stop(first);
+  await east.start();
+  east.cluster.setMember(EAST, { drain: {} });
+  await east.pass(50);
+  const listMoves = async () => (await east.lines()).filter((line) => line.includes("shop/cart"));
+  assert.match(
+    (await listMoves()).at(-1)!,
+    /^! .*: east is draining .*; the failover continues \(ongoing\)$/,
+  );
+  east.setWest({ isReady: true });
+  await east.pass(60);
+  assert.match((await listMoves()).at(-1)!, /^✓ .* to cluster west: .* \(after 2 min.*\)$/);
+});
