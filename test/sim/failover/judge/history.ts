@@ -9,6 +9,8 @@ const OMITTED_MS = 30_000;
 
 const FAULTS: readonly ActionKind[] = ["disconnect", "breakPods"];
 const PODS: readonly ActionKind[] = ["breakPods", "changePods", "replace"];
+/** The causes that are a failure in any situation. */
+const FAILURE = /^\S+ is unreachable/;
 
 interface Wording {
   readonly pattern: RegExp;
@@ -68,6 +70,10 @@ export function judgeHistory(script: Script, report: Report, expectations: Expec
     ...entries
       .filter(({ kind }) => kind === "move")
       .flatMap((entry) => judgeCauses(entry, actions, reactionMs).map((text) => about(entry, text))),
+    ...entries
+      .filter((entry) => entry.kind === "move" && !failures.includes(entry))
+      .filter(({ message }) => causesOf(message).some((text) => FAILURE.test(text)))
+      .map((each) => about(each, "is not marked as a failure")),
     ...failures
       .filter(({ atMs }) => atMs < faultMs - SLACK_MS)
       // After a promotion, Kubernetes keeps sending traffic to the own pods of an attached Service.
