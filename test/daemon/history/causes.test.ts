@@ -255,3 +255,22 @@ test("a planned move just after a restart does not end a failover whose cause la
   await east.pass(60);
   assert.match((await listMoves()).at(-1)!, /^✓ .* to cluster west: .* \(after 2 min.*\)$/);
 });
+
+for (const [quietSeconds, seconds] of [
+  [10, 30],
+  [60, 15],
+] as const)
+  test(`ImportWithdrawn that is detected ${quietSeconds} s after the deletion lasts ${seconds} s`, async () => {
+    await using east = new RecordingCluster();
+    await east.start();
+    east.api.remove(EXPORTS, CART);
+    await east.pass(10);
+    east.setWest({ isExported: false });
+    await east.pass(quietSeconds);
+    east.problems = [problemOf("ImportWithdrawn", CART, "Clients still look up its name")];
+    await east.pass(15);
+    east.setWest({ isExported: true });
+    east.problems = [];
+    await east.pass(10);
+    assert.equal((await east.lines()).at(-1), `✓ shop/cart: ImportWithdrawn is over (after ${seconds} s)`);
+  });
