@@ -4,7 +4,9 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { type Cause, canSpill, causeOf, selectCauses, type Use } from "../../resolve/moves/causes.ts";
 import { type Conditions, conditionsOf, findClusterCauses } from "../../resolve/moves/cluster-causes.ts";
+import type { Shift } from "../../resolve/moves/traffic-shift.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
+import type { Percents } from "../../resolve/traffic/shares.ts";
 import { listText } from "../../text/printable.ts";
 import { isLearned, type ReportedChange, SPILL_DELAY_MS } from "../logging/move-tracker.ts";
 import type { Move, Moves } from "./moves.ts";
@@ -17,6 +19,8 @@ interface Known {
   ofImport: readonly Cause[];
   isLearning: boolean;
 }
+
+type FoundMove = Move & Pick<Shift, "isPartial" | "isSpill">;
 
 /** A spill that is not recorded yet. Until then, results are compared with the one before it. */
 interface Spill {
@@ -107,23 +111,47 @@ function subjectOf(service: ServiceName): Subject {
   return { kind: "move", attached: true, service };
 }
 
+/** Compares the ports that have their own shares, or else all ports together. A spill comes last. */
 function findMove(
   known: Known,
   after: AttachmentReport,
   findCauses: () => readonly Cause[],
-): (Move & { readonly isSpill: boolean }) | undefined {
-  const [was, is] = [targetsOf(known.report), targetsOf(after)];
+): FoundMove | undefined {
+  const ports = new Set(
+    [known.report, after].flatMap(({ byPort = [] }) => byPort.flatMap((each) => each.ports)),
+  );
+  const moves = [...ports, undefined].flatMap((port) => {
+    const [was, is] = [sharesAt(known.report, port), sharesAt(after, port)];
+    // A port without endpoints may be new. If it has lost them, that is a problem with an entry of its own.
+    const isEmpty = port !== undefined && (was.length === 0 || is.length === 0);
+    return (!isEmpty && compareShares(was, is, port, findCauses)) || [];
+  });
+  const move = moves.find(({ isSpill }) => !isSpill) ?? moves[0];
+  return move && known.isLearning && isLearned(move) ? undefined : move;
+}
+
+function sharesAt({ shares, byPort = [] }: AttachmentReport, port: string | undefined): Percents {
+  return byPort.find(({ ports, family }) => !family && ports.some((each) => each === port))?.shares ?? shares;
+}
+
+function compareShares(
+  before: Percents,
+  after: Percents,
+  port: string | undefined,
+  findCauses: () => readonly Cause[],
+): FoundMove | undefined {
+  const [was, is] = [targetsOf(before), targetsOf(after)];
   if (was.join() === is.join()) return undefined;
-  const causes = selectCauses(findCauses(), useOf(known.report), useOf(after));
+  const causes = selectCauses(findCauses(), useOf(before), useOf(after));
   const kept = was.filter((cluster) => is.includes(cluster));
   const isPartial = kept.length > 0;
-  if (known.isLearning && isLearned({ isPartial, causes })) return undefined;
   return {
     from: listText(was) || "nothing",
     to: listText(is) || "nothing",
     causes,
-    port: undefined,
+    port,
     isToNothing: is.length === 0,
+    isPartial,
     isSpill: isPartial && kept.length === was.length && causes.every(canSpill),
   };
 }
@@ -144,13 +172,13 @@ function findRuleChange(before: AttachmentReport, after: AttachmentReport): read
   return before.rule === after.rule ? [] : [causeOf("policy", `it now uses ${after.rule}`)];
 }
 
-function useOf({ shares }: AttachmentReport): Use {
+function useOf(shares: Percents): Use {
   return {
     shares: new Map(shares.map(({ cluster, percent }) => [cluster, Math.max(percent, 0.1) / 100])),
     isLastResort: shares.length === 0,
   };
 }
 
-function targetsOf({ shares }: AttachmentReport): readonly string[] {
+function targetsOf(shares: Percents): readonly string[] {
   return shares.map(({ cluster }) => cluster).sort();
 }
