@@ -12,7 +12,6 @@ import { HashTree } from "../../src/store/hash-tree.ts";
 import { STORE_LIMITS, Store } from "../../src/store/store.ts";
 import { headOver } from "../../test/store/builders.ts";
 import { percentile } from "../support/demo.ts";
-import { printTime } from "../support/goal.ts";
 
 // Measures a Service with 10,000 endpoints: from the JSON of its EndpointSlices to the published records, and from these
 // records to the EndpointSlices of another cluster: `node bench/daemon/ingest.ts`. It measures the CPU time of the main thread,
@@ -21,8 +20,6 @@ import { printTime } from "../support/goal.ts";
 const ENDPOINTS = 10_000;
 const EACH = 100;
 const RUNS = 30;
-/** Cilium's time to import a service with 10,000 backends (cilium/design-cfps, CFP-41953). */
-const CILIUM_MS = 78.8;
 const ORIGIN = parseClusterId("east");
 const SERVICE = parseServiceName("shop/large");
 
@@ -109,4 +106,4 @@ const origin = publish(json);
 const published = measure(() => publish(json));
 console.log(`  published in ${published.median.toFixed(0)} ms, ${published.first}`);
 const importTime = measure(() => importRecords(origin));
-printTime(`imported, ${importTime.first}`, importTime.median, " ms", CILIUM_MS);
+console.log(`  imported in ${importTime.median.toFixed(0)} ms, ${importTime.first}`);
