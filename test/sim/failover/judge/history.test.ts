@@ -42,6 +42,16 @@ test("judgeHistory accepts a true history", () => {
 
 for (const [fault, entries, expected] of [
   ["a missing move", [AWAY], /no entry at 200000/],
+  [
+    "a false origin",
+    [{ ...AWAY, message: AWAY.message.replace("east, west", "west") }, BACK],
+    /no entry at 100000/,
+  ],
+  [
+    "a false destination",
+    [{ ...AWAY, message: AWAY.message.replace("to east", "to nothing") }, BACK],
+    /no entry at 100000/,
+  ],
   ["a false cause", [because(": west no longer exports it"), BACK], /did not do/],
   ["the wrong cluster", [because(": east is unreachable"), BACK], /did not do/],
   ["a missing cause", [because(""), BACK], /does not name its only action/],

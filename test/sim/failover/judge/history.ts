@@ -118,7 +118,14 @@ function findOmissions(
     );
   return reaches.flatMap((reach, at) => {
     const before = reaches[at - 1];
-    if (before === undefined || moves.some(({ atMs }) => isNear(atMs, reach, SLACK_MS))) return [];
+    if (before === undefined) return [];
+    // Several moves can lie between two observations, and the move before this one can be an omitted spill.
+    const near = moves
+      .filter(({ atMs }) => isNear(atMs, reach, SLACK_MS))
+      .map((each) => endsOf(each, cluster));
+    const origins = isSpill(at - 1) ? [before, reaches[at - 2]!] : [before];
+    const hasOrigin = near.some(([from]) => origins.some((origin) => isListOf(from, origin)));
+    if (hasOrigin && near.some(([, to]) => isListOf(to, reach))) return [];
     const isUnrecorded = unrecorded.some(
       ({ atMs, endMs = atMs }) => atMs <= reach.atMs && endMs + SLACK_MS >= reach.afterMs,
     );
@@ -129,6 +136,20 @@ function findOmissions(
     if (isUnrecorded || isOfNamespace || isSpill(at) || endsSpill || isLearned(at)) return [];
     return `no entry at ${reach.atMs} for ${client}: from [${before.clusters.join()}] to [${reach.clusters.join()}]`;
   });
+}
+
+/** The origin and the destination of a move, each as a list of clusters that can end with `2 more`. */
+function endsOf({ message }: ReportedEntry, own: string): readonly [string[], string[]] {
+  const plain = message.replaceAll(/last resort: | \([^)]*\)| \d+ %/g, "").replaceAll("own cluster", own);
+  const [, from = "", to = ""] = /moved from (.*?) to ([^:;.]*)/.exec(plain) ?? [];
+  const listOf = (text: string): string[] =>
+    text === "nothing" ? [] : [...new Set(text.replaceAll("cluster ", "").split(/, | and /))];
+  return [listOf(from), listOf(to)];
+}
+
+function isListOf(listed: readonly string[], { clusters }: Reach): boolean {
+  const counts = listed.map((name) => (clusters.includes(name) ? 1 : Number(/^(\d+) more$/.exec(name)?.[1])));
+  return counts.reduce((a, b) => a + b, 0) === clusters.length;
 }
 
 function hasGrown(before: Reach, after: Reach): boolean {
