@@ -24,12 +24,23 @@ export function isWriteProblem({ code }: Pick<Entry, "code">): boolean {
 /** A move is recorded when it is decided. This corrects its message if writes to the Kubernetes API failed at that time. */
 export function markUnwrittenMoves(entries: readonly ReportedEntry[]): readonly ReportedEntry[] {
   const failures = entries.filter((entry) => isWriteProblem(entry) && beginsState(entry));
+  const newCauses = entries.filter((entry) => entry.kind === "move" && beginsState(entry) && !isMove(entry));
   return entries.map((move) => {
-    const isMove = move.kind === "move" && move.message.startsWith(MOVED);
-    const found = isMove ? failures.filter((failure) => isDuring(move, failure)) : [];
+    if (!isMove(move)) return move;
+    const endMs = findEndMs(move, newCauses);
+    const found = failures.filter((failure) => isDuring({ ...move, endMs }, failure));
     const message = correctMessage(move, found);
     return message === undefined ? move : { ...move, message, unwritten: true };
   });
+}
+
+function isMove({ kind, message }: Entry): boolean {
+  return kind === "move" && message.startsWith(MOVED);
+}
+
+/** An entry that only names a new cause ends the entry of a move, but the move still has to be written. */
+function findEndMs(move: Entry, newCauses: readonly Entry[]): number | undefined {
+  return newCauses.reduce((endMs, next) => (next.atMs === endMs ? next.endMs : endMs), move.endMs);
 }
 
 /** @returns undefined if none of the failures can concern a service of the move */

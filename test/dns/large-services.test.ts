@@ -88,12 +88,18 @@ test("a preferred tier fills an answer first, and reports give the shares of wha
   }
 });
 
-test("a move of traffic at the cap names the pods that fill the name", () => {
-  const [open, full] = [999, 1_000].map((east) =>
+test("a move of traffic at the cap names the cap, and counts all pods", () => {
+  const [open, full] = [999, 1_200].map((east) =>
     headless(pods(1, east), pods(2, 300), { failover: wishes({ rules: EAST_FIRST }) }),
   );
-  assert.equal(shiftBetween(open!, full!)!.cause, "east has 1000 of 1000 endpoints ready");
-  assert.equal(shiftBetween(full!, open!)!.cause, "east has 999 of 999 endpoints ready");
+  assert.equal(
+    shiftBetween(open!, full!)!.cause,
+    "east has 1200 of 1200 endpoints ready; the name is limited to 1000 addresses, and has no room for those of west",
+  );
+  assert.equal(
+    shiftBetween(full!, open!)!.cause,
+    "east has 999 of 999 endpoints ready; the name is limited to 1000 addresses, and has room for some of west again",
+  );
 });
 
 test("clusters share an SRV answer that exceeds a message with fewer than 1,000 pods", () => {

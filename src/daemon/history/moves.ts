@@ -2,8 +2,9 @@ import { type Level, type Subject, subjectKey } from "../../history/entry.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { type Cause, causesText, moveText } from "../../resolve/moves/causes.ts";
+import { listLastingCauses } from "../../resolve/moves/cluster-causes.ts";
 import { isDown, listDisplaced } from "../../resolve/moves/port-route.ts";
-import type { Shift } from "../../resolve/moves/traffic-shift.ts";
+import { destinationText, type Shift } from "../../resolve/moves/traffic-shift.ts";
 import { CONTINUES, type ObservedChange, type StoredFailovers } from "./stored-failovers.ts";
 
 export type Move = Pick<Shift, "from" | "to" | "causes" | "port"> & { readonly isToNothing: boolean };
@@ -12,8 +13,12 @@ export type Move = Pick<Shift, "from" | "to" | "causes" | "port"> & { readonly i
 interface Failover {
   readonly subject: Subject;
   readonly port: string | undefined;
-  /** The clusters that have failed. Others can lack traffic without a failure, for example before their first deployment. */
-  readonly failed: readonly ClusterId[];
+  readonly isToNothing: boolean;
+  /**
+   * The clusters that have failed, each with its cause if that is known. Others can lack traffic without a failure, for example
+   * before their first deployment.
+   */
+  readonly failed: ReadonlyMap<ClusterId, Cause["kind"] | undefined>;
 }
 
 const OVER = "The failover is over";
@@ -41,14 +46,19 @@ export class Moves {
     const old = this.#failovers.get(subjectKey(subject));
     const failures = causes.filter(({ meaning }) => meaning === "failure");
     const continuing = old && keepDisplaced(old, after);
-    const failed = [
-      ...new Set([...(continuing?.failed ?? []), ...failures.flatMap((each) => each.cluster ?? [])]),
-    ];
+    const failed = new Map(continuing?.failed);
+    for (const [cluster, next] of findSuccessors(failed, after)) failed.set(cluster, next?.kind);
+    for (const { cluster, kind } of failures) if (cluster !== undefined) failed.set(cluster, kind);
     const isNew = failures.length > 0 || isToNothing || isDown(after, port);
     let level: Level = old === undefined ? "info" : "ok";
     if (isNew || continuing) {
       level = isToNothing ? "critical" : "warning";
-      this.#failovers.set(subjectKey(subject), { subject, port: isNew ? port : old?.port, failed });
+      this.#failovers.set(subjectKey(subject), {
+        subject,
+        port: isNew ? port : old?.port,
+        isToNothing,
+        failed,
+      });
     } else this.#failovers.delete(subjectKey(subject));
     const note = continuing && !isNew ? CONTINUES : "";
     const message = moveText(from, to, causes) + note;
@@ -66,16 +76,14 @@ export class Moves {
     if (old === undefined) return;
     const continuing = keepDisplaced(old, after);
     if (continuing) {
-      this.#failovers.set(subjectKey(subject), continuing);
+      this.#continue(continuing, after, atMs);
       return;
     }
     this.#failovers.delete(subjectKey(subject));
     const causes = findCauses().filter(
-      ({ cluster, meaning }) =>
-        meaning !== "failure" && (cluster === undefined || old.failed.includes(cluster)),
+      ({ cluster, meaning }) => meaning !== "failure" && (cluster === undefined || old.failed.has(cluster)),
     );
-    const message = causes.length === 0 ? OVER : `${OVER}: ${causesText(causes)}`;
-    this.#record({ ...subject, level: "ok", message, atMs });
+    this.#record({ ...subject, level: "ok", message: withCauses(OVER, causes), atMs });
   }
 
   /** Records the end of an import or an attachment, which also ends its failover. */
@@ -96,10 +104,18 @@ export class Moves {
     atMs: number,
   ): void {
     if (this.isFailedOver(subject)) return;
-    const failed = stored.selectFailed(subject, imported?.clusters ?? []).map(({ cluster }) => cluster);
+    const failed: Failover["failed"] = new Map(
+      stored
+        .selectFailed(subject, imported?.clusters ?? [])
+        .map(({ cluster }) => [
+          cluster,
+          stored.namesLoss(subject, cluster) ? "peerLost" : listLastingCauses(imported!, cluster)[0]?.kind,
+        ]),
+    );
+    const isToNothing = destinationText(imported) === "nothing";
     const continuing =
-      imported?.namespaceExists && keepDisplaced({ subject, port: undefined, failed }, imported);
-    if (continuing) this.#failovers.set(subjectKey(subject), continuing);
+      imported?.namespaceExists && keepDisplaced({ subject, port: undefined, isToNothing, failed }, imported);
+    if (continuing) this.#continue(continuing, imported, atMs);
     else
       this.#record({
         ...subject,
@@ -108,12 +124,46 @@ export class Moves {
         atMs,
       });
   }
+
+  /** If a cause has ended and the traffic stays away, a new entry replaces the one that names that cause. */
+  #continue(failover: Failover, imported: ImportedService, atMs: number): void {
+    const { subject, isToNothing } = failover;
+    const successors = findSuccessors(failover.failed, imported);
+    const failed = new Map(failover.failed);
+    for (const [cluster, next] of successors) failed.set(cluster, next?.kind);
+    this.#failovers.set(subjectKey(subject), { ...failover, failed });
+    if (successors.size === 0) return;
+    const causes = [...failed].flatMap(
+      ([cluster, kind]) => listLastingCauses(imported, cluster).find((each) => each.kind === kind) ?? [],
+    );
+    const message = withCauses("The failover continues", causes);
+    this.#record({ ...subject, level: isToNothing ? "critical" : "warning", message, atMs });
+  }
+}
+
+/** For each cluster whose cause has ended: the cause that applies now, if one is known. */
+function findSuccessors(
+  failed: Failover["failed"],
+  imported: ImportedService,
+): ReadonlyMap<ClusterId, Cause | undefined> {
+  const successors = new Map<ClusterId, Cause | undefined>();
+  for (const [cluster, kind] of failed) {
+    const lasting = listLastingCauses(imported, cluster);
+    const isUnchanged =
+      kind === undefined ? lasting.length === 0 : lasting.some((each) => each.kind === kind);
+    if (!isUnchanged) successors.set(cluster, lasting[0]);
+  }
+  return successors;
+}
+
+function withCauses(text: string, causes: readonly Cause[]): string {
+  return causes.length === 0 ? text : `${text}: ${causesText(causes)}`;
 }
 
 /** @returns undefined if the failover is over */
 function keepDisplaced(failover: Failover, imported: ImportedService): Failover | undefined {
   const { port } = failover;
   const displaced = listDisplaced(imported, port);
-  const failed = failover.failed.filter((cluster) => displaced.includes(cluster));
-  return failed.length > 0 || isDown(imported, port) ? { ...failover, failed } : undefined;
+  const failed = new Map([...failover.failed].filter(([cluster]) => displaced.includes(cluster)));
+  return failed.size > 0 || isDown(imported, port) ? { ...failover, failed } : undefined;
 }

@@ -35,6 +35,12 @@ export class StoredFailovers {
     return clusters.filter(({ cluster, endpoints }) => words.has(cluster) || endpoints.length > 0);
   }
 
+  /** Whether the last entry of a failover names the loss of a cluster, also in the words of version 0.10.0. */
+  namesLoss(subject: Subject, cluster: string): boolean {
+    const message = this.#messages.get(subjectKey(subject))?.at(-1) ?? "";
+    return ["is", "has been"].some((verb) => message.includes(` ${cluster} ${verb} unreachable`));
+  }
+
   /** Turns a planned move into the continuation or the end of a stored failover, if there is one. Pass the changes in their order. */
   follow(change: ObservedChange): Change {
     const key = subjectKey(change);

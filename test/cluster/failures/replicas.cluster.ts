@@ -119,7 +119,7 @@ async function readMoves({ namespace }: Scene): Promise<readonly string[]> {
   const { entries, notStored } = (await response.json()) as HistoryDocument;
   assert.equal(notStored, undefined);
   return entries.flatMap(({ kind, message, services }) =>
-    kind === "move" && services.length > 0 ? message.split(":", 1) : [],
+    kind === "move" && services.length > 0 && message.startsWith("Traffic") ? message.split(":", 1) : [],
   );
 }
 

@@ -274,3 +274,70 @@ for (const [quietSeconds, seconds] of [
     await east.pass(10);
     assert.equal((await east.lines()).at(-1), `✓ shop/cart: ImportWithdrawn is over (after ${seconds} s)`);
   });
+
+for (const isRestarted of [false, true])
+  test(`a failover names its new cause if a lost peer returns without pods${isRestarted ? " during a restart" : ""}`, async () => {
+    await using east = new RecordingCluster();
+    const first = await east.start();
+    east.setWest({ verdict: "unreachable" });
+    await east.pass(60);
+    if (isRestarted) await east.stop(first);
+    east.setWest({ verdict: "connected", isReady: false });
+    if (isRestarted) await east.start();
+    await east.pass(60);
+    const listMoves = async () => (await east.lines()).filter((line) => line.includes("shop/cart"));
+    assert.deepEqual(await listMoves(), [
+      "! shop/cart: Traffic moved from east, west to east: west is unreachable",
+      "! shop/cart: The failover continues: west has no endpoints (ongoing)",
+    ]);
+    east.setWest({ isReady: true });
+    await east.pass(20);
+    assert.match((await listMoves()).slice(2).join("\n"), /^✓ .* to east, west: .* \(after 2 min.*\)$/);
+  });
+
+test("a failover names the hold that outlasts its cause", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setRules(CART, { ...PREFERS_WEST, recoveryDelay: { initialMs: 60_000, maxMs: 60_000 } });
+  await east.start();
+  east.setWest({ verdict: "unreachable" });
+  await east.pass(20);
+  east.setWest({ verdict: "connected" });
+  await east.pass(20);
+  assert.deepEqual(
+    (await east.lines()).filter((line) => line.includes("ongoing")),
+    [
+      "! shop/cart: The failover continues: west failed once recently and is only a last resort until TIME (ongoing)",
+    ],
+  );
+});
+
+for (const verdict of ["left", "revoked"] as const)
+  test(`the return of a cluster in the state ${verdict} is no recovery, and a restart does not repeat it`, async () => {
+    await using east = new RecordingCluster();
+    const first = await east.start();
+    east.setWest({ verdict });
+    await east.pass(20);
+    east.setWest({ verdict: "connected" });
+    await east.pass(20);
+    await east.stop(first);
+    await east.start();
+    await east.pass(60);
+    const lines = await east.lines();
+    assert.doesNotMatch(lines.join("\n"), /^✓/m);
+    assert.deepEqual(lines.filter((line) => /^. west/.test(line)).slice(1), [
+      "- west is back in the clusterset",
+    ]);
+  });
+
+test("a move that was not written says so, although its cause has changed before that was detected", async () => {
+  await using east = new RecordingCluster();
+  await east.start();
+  east.api.fault = ({ resource }) => (resource === SLICES ? status(503, "", "") : undefined);
+  east.setWest({ verdict: "unreachable" });
+  await east.pass(2);
+  east.setWest({ verdict: "connected", isReady: false });
+  await east.pass(6);
+  east.problems = [problemOf("ApiUnavailable", EAST, "no response")];
+  await east.pass(10);
+  assert.match((await east.lines()).join("\n"), /should have moved.*west is unreachable/);
+});
