@@ -107,7 +107,10 @@ export class QuietWorld implements AsyncDisposable {
       if (site.replace(deployment.listed)) await this.#runAndJudge(1);
       else await scene.run(1);
     }
-    const minutes = Math.floor((scene.clock.now() - startMs) / (60 * SECOND_MS));
+    const seconds = (scene.clock.now() - startMs) / SECOND_MS;
+    const minutes = Math.floor(seconds / 60);
+    // Each group of pods that listens late can leave the tier too few working pods. The start and end of that shortage are stored.
+    const shortages = this.#delays ? Math.ceil(seconds / MAX_LISTEN_SECONDS) : 0;
     for (let left = pick(random, PAUSES); left > 0; left -= 15) await this.#runAndJudge(15);
     await scene.judge();
     const { size } = scene.east.daemon!.table.get(CART)!.clusters.find(({ cluster }) => cluster === site.id)!;
@@ -120,7 +123,7 @@ export class QuietWorld implements AsyncDisposable {
     const writes = this.#countWrites(site) - writesBefore;
     if (deployment.replicas === replicas)
       assert.ok(
-        writes <= 2 + 2 * minutes,
+        writes <= 2 + 2 * minutes + 2 * shortages,
         `a rollout of ${minutes} minutes caused ${writes} writes of status.recovery`,
       );
   }
