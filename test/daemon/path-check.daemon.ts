@@ -46,7 +46,9 @@ test("the demo checks no path; with checks.advertise it checks loopback addresse
     tried: [],
   });
 
-  assert.doesNotMatch(await explainOwnPods(east), /checked/);
+  await eventually("east explains its own pods", async () =>
+    assert.doesNotMatch(await explainOwnPods(east), /checked/),
+  );
 
   await Promise.all([
     restartWithChecks(east, "on"),
