@@ -1,5 +1,6 @@
 /** An explanation describes both IP families once if they agree. */
-import type { ExplainedEndpoint, Explanation } from "./explain.ts";
+import type { Explanation } from "./explain.ts";
+import type { ExplainedEndpoint } from "./explain-endpoint.ts";
 
 type Routes = Explanation["places"];
 

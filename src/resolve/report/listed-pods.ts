@@ -1,6 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { attachedObject } from "./attachment-report.ts";
-import type { ExplainedEndpoint, Explanation } from "./explain.ts";
+import type { Explanation } from "./explain.ts";
+import type { ExplainedEndpoint } from "./explain-endpoint.ts";
 
 /**
  * Adds to the explanation of an import that a Service with the mode `all-pods` still lists the pods that the import leaves out.
