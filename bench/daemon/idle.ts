@@ -12,7 +12,7 @@ import { extractRelease } from "../../test/released/source.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { addIdleClusters } from "../gossip/idle-clusters.ts";
 import { RELEASE } from "../support/bundles.ts";
-import { clusterOf, metrics, withDemo } from "../support/demo.ts";
+import { CHECK_PORT_OFFSET, clusterOf, metrics, withDemo } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
 import { threadsCpuMsOf } from "../support/process-usage.ts";
 
@@ -24,8 +24,6 @@ import { threadsCpuMsOf } from "../support/process-usage.ts";
 const HEADER_BYTES_PER_CHECK = 10 * 52;
 const WARM_UP_MS = 45_000;
 const TARGET_RATIO = 1.1;
-/** The demo does not use this offset from a cluster's gossip port. */
-const CHECK_PORT_OFFSET = 2_000;
 
 const { values } = parseArgs({
   options: {

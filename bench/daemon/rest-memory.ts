@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { Demo } from "../../src/demo/demo.ts";
-import { ready } from "../../test/daemon/demo-clusters.ts";
 import { buildBundles, RELEASE } from "../support/bundles.ts";
 import { metrics, restartWithChecks, withDemoOf } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
@@ -25,10 +24,7 @@ if (!(seconds >= 1)) {
 /** @returns the anonymous memory of a daemon, in MiB */
 async function measure({ clusters }: Demo, title: string): Promise<number> {
   // The first start with checks fills the compile cache, and keeps the memory that the compiler used.
-  for (const _ of [1, 2]) {
-    await Promise.all(clusters.map(restartWithChecks));
-    await Promise.all(clusters.map(ready));
-  }
+  for (const _ of [1, 2]) await Promise.all(clusters.map(restartWithChecks));
   const [anonymous, resident]: [number[], number[]] = [[], []];
   for (let second = 0; second < WARM_UP_SECONDS + seconds; second += 1) {
     if (second % SCRAPE_INTERVAL_SECONDS === 0) await Promise.all(clusters.map(metrics));

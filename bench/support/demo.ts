@@ -7,13 +7,14 @@ import { type Demo, type DemoOptions, type RunningCluster, startDemo } from "../
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { untilReady } from "../../src/demo/ready.ts";
 import { DaemonError } from "../../src/model/errors.ts";
+import { ready } from "../../test/daemon/demo-clusters.ts";
 
 /** Neither `npm start` nor the tests use these ports by default. If a range is taken, the next one is tried. */
 const FIRST_PORT_BASE = 24_300;
 const LAST_PORT_BASE = 24_900;
 const PORTS_EACH = 100;
-/** Leads to a port outside the ranges of the demo. */
-const CHECK_PORT_OFFSET = 1_000;
+/** The demo does not use this offset from a cluster's gossip port. */
+export const CHECK_PORT_OFFSET = 2_000;
 
 /** Starts the demo's three clusters in a temporary folder, calls `run`, and deletes the folder. */
 export async function withDemo<T>(
@@ -49,12 +50,16 @@ async function startOnFreePorts(options: Omit<DemoOptions, "portBase" | "onDaemo
 }
 
 /** Turns on the health check, which is the default in a pod. Outside a pod, it dials only loopback addresses. */
-export async function restartWithChecks({ configFile, daemon, ports }: RunningCluster): Promise<void> {
+export async function restartWithChecks(cluster: RunningCluster): Promise<void> {
+  const { configFile, daemon, ports } = cluster;
   const listen = `${DEMO_HOST}:${ports.gossip + CHECK_PORT_OFFSET}`;
   const config = parseDocument(readFileSync(configFile, "utf8"));
   config.set("checks", { listen, advertise: [listen] });
   writeFileSync(configFile, String(config));
   await daemon.replace();
+  await ready(cluster);
+  if (readFileSync(cluster.logFile, "utf8").includes("health check is off"))
+    throw new Error(`the daemon of ${cluster.id} cannot listen for checks at ${listen}`);
 }
 
 export function clusterOf({ clusters }: Demo, id: string): RunningCluster {
