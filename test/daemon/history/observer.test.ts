@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseServiceName } from "../../../src/model/names.ts";
 import { problemOf } from "../../../src/problems/problem.ts";
+import { TURN_BUDGET_MS } from "../../../src/runtime/event-loop.ts";
 import { status } from "../../kubernetes/memory-api.ts";
 import { EXPORTS, SLICES } from "../../kubernetes/world.ts";
 import { CART, EAST, makeEndpoint, WEST } from "../../resolve/builders.ts";
@@ -125,6 +127,18 @@ test("a failover is over when the failed export is deleted", async () => {
     (await east.lines()).at(-1)!,
     /^✓ shop\/cart: The failover is over: east no longer exports it/,
   );
+});
+
+test("the history has all of many changed services, also if each takes a whole turn of the event loop", async (t) => {
+  await using east = new RecordingCluster();
+  await east.start();
+  const services = Array.from({ length: 20 }, (_, at) => parseServiceName(`shop/never-ready-${at}`));
+  for (const service of services) east.cluster.serve(service, false);
+  await east.pass(590);
+  let realMs = performance.now();
+  t.mock.method(performance, "now", () => (realMs += TURN_BUDGET_MS));
+  await east.pass(40);
+  for (const service of services) assert.match((await east.lines({ scope: service })).join(), /NothingReady/);
 });
 
 test("a bug in the history stops only the history", async () => {

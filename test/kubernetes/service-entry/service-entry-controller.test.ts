@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { fields, items } from "../../../src/text/json.ts";
 import { CART, HTTP, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { type MemoryApi, status } from "../memory-api.ts";
-import { CRDS, labelsOf, SLICES, World } from "../world.ts";
+import { CRDS, DERIVED, labelsOf, SLICES, World } from "../world.ts";
 
 const ENTRIES = "serviceentries.networking.istio.io";
 const KEY = "shop/cart.clusterset";
@@ -65,6 +65,28 @@ test("ServiceEntryController creates a ServiceEntry, updates it in a failover, a
   for (const cluster of [WEST, NORTH]) world.removeExport(cluster, CART);
   await world.settle();
   assert.deepEqual(world.api.keys(ENTRIES), []);
+});
+
+test("ServiceEntryController creates the ServiceEntry when a refused derived Service arrives late", async () => {
+  await using world = await importing((api) => {
+    installIstio(api);
+    api.fault = ({ resource, verb }) =>
+      resource === "services" && verb === "create" ? status(403, "Forbidden", "exceeded quota") : undefined;
+  });
+  assert.deepEqual(world.api.keys(ENTRIES), []);
+  world.api.fault = () => undefined;
+  await world.settle(70_000);
+  assert.deepEqual(addressesOf(world), ["10.2.0.1"]);
+});
+
+test("ServiceEntryController gives the ServiceEntry to a derived Service that was created again", async () => {
+  await using world = await importing();
+  const formerUid = fields(world.derived?.metadata).uid;
+  world.api.remove("services", DERIVED);
+  await world.settle();
+  const [owner] = items(fields(world.api.get(ENTRIES, KEY)?.metadata).ownerReferences);
+  assert.notEqual(fields(owner).uid, formerUid);
+  assert.equal(fields(owner).uid, fields(world.derived?.metadata).uid);
 });
 
 test("ServiceEntryController writes nothing after a restart, and deletes only after the exporter has synced", async () => {
