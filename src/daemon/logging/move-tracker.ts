@@ -36,7 +36,7 @@ export interface ReportedChange extends Omit<ResolvedChange, keyof Circumstances
   readonly isDelayed?: true;
   /** The service is so new here that {@link isLearned} applies. */
   readonly isLearning: boolean;
-  /** The service had lost its last export, and has one again. */
+  /** The service had lost its last export, and has one again, in any cluster. */
   readonly hasReturned?: boolean;
 }
 
@@ -76,11 +76,11 @@ export class MoveTracker implements Disposable {
 
   update(resolved: ResolvedChange): void {
     const { service, before, after, atMs, pause } = resolved;
+    const hasReturned = before === undefined && after !== undefined && this.#absences.has(service);
     const returned = this.#updateAbsences(resolved);
     const absences = new Map([...(resolved.absences ?? []), ...returned]);
     const ofService = findServiceCauses(before, after, { absences, pause });
     const isLearning = this.#isLearning(resolved) && returned.size === 0;
-    const hasReturned = before === undefined && returned.size > 0;
     const change = { service, before, after, atMs, ofService, isLearning, hasReturned, shift: undefined };
     const shift = this.#findShift(change);
     this.#report({ ...change, shift: isLearning && shift && isLearned(shift) ? undefined : shift });

@@ -98,6 +98,32 @@ test("the first pods of a second cluster are no recovery", async () => {
   ]);
 });
 
+test("a service that has lost its last export has an entry when another cluster exports it", async () => {
+  await using east = new RecordingCluster();
+  east.setWest({ isExported: false });
+  await east.start();
+  east.api.remove(EXPORTS, CART);
+  await east.pass(100);
+  east.setWest({ isExported: true });
+  await east.pass(10);
+  assert.match(
+    (await east.lines()).at(-1)!,
+    /moved from nothing to west: the export of west is imported now$/,
+  );
+});
+
+test("endpoints that a promotion releases are not reported as pods that became ready", async () => {
+  await using east = new RecordingCluster();
+  east.setWest({ isReady: false, record: { withheldEndpoints: 1 } });
+  await east.start();
+  east.setWest({ isReady: true, record: {} });
+  await east.pass(10);
+  assert.match(
+    (await east.lines()).at(-1)!,
+    /west offers its endpoints again, because the primary has changed$/,
+  );
+});
+
 test("a first deployment is a failure only if no pod becomes ready within 10 minutes", async () => {
   await using east = new RecordingCluster();
   east.setWest({ isExported: false });
