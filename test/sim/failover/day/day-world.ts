@@ -120,8 +120,8 @@ export class DayWorld implements AsyncDisposable {
       const replaced = old.splice(0, surge);
       const added = site.add(replaced.length, "unready");
       await run();
-      site.set(replaced, "terminating");
       site.set(added, "ready");
+      site.set(replaced, "terminating");
       await run();
       site.set(replaced, undefined);
       await run();

@@ -62,7 +62,11 @@ export function judgeHistory(script: Script, report: Report, expectations: Expec
   const { actions, reaches } = script;
   const { entries } = report;
   const { reactionMs, firstFaultMs = Infinity, healed } = expectations;
-  const faultMs = Math.min(firstFaultMs, actions.find(({ kind }) => FAULTS.includes(kind))?.atMs ?? Infinity);
+  const outages = [...reaches.values()].flat().filter(({ clusters }) => clusters.length === 0);
+  // A refused cluster is a planned change, unless the clients have no other.
+  const isFault = ({ kind, atMs }: Action): boolean =>
+    FAULTS.includes(kind) || (kind === "refuse" && outages.some((each) => isNear(atMs, each, SLACK_MS)));
+  const faultMs = Math.min(firstFaultMs, actions.find(isFault)?.atMs ?? Infinity);
   const failures = entries.filter(({ level }) => level === "warning" || level === "critical");
   const about = (entry: ReportedEntry, text: string): string => `"${entry.message}" at ${entry.atMs} ${text}`;
   return [
@@ -109,13 +113,18 @@ function findOmissions(
       before !== undefined && before.clusters.length > 0 && hasGrown(before, reach) && isShort && isOfPods
     );
   };
-  const isLearned = (at: number): boolean =>
-    actions.some(
-      ({ kind, atMs }) =>
-        kind === "restart" &&
-        isNear(atMs, reaches[at]!, OMITTED_MS) &&
-        hasGrown(reaches[at - 1]!, reaches[at]!),
+  const isLearned = (at: number): boolean => {
+    const [before, reach] = [reaches[at - 1]!, reaches[at]!];
+    const restarts = actions.filter(({ kind, atMs }) => kind === "restart" && atMs <= reach.atMs + SLACK_MS);
+    const isFirstExport =
+      before.clusters.length === 0 &&
+      restarts.some(({ atMs }) => atMs >= before.afterMs) &&
+      actions.some(({ kind, atMs }) => kind === "export" && isNear(atMs, reach, SLACK_MS));
+    return (
+      isFirstExport ||
+      (hasGrown(before, reach) && restarts.some(({ atMs }) => isNear(atMs, reach, OMITTED_MS)))
     );
+  };
   return reaches.flatMap((reach, at) => {
     const before = reaches[at - 1];
     if (before === undefined) return [];

@@ -320,9 +320,9 @@ export class Site implements Member {
       else this.#received.delete(other.id);
   }
 
-  /** Records for its script what it can learn now, and which clusters its clients reach. */
-  noteScript(sites: readonly Site[], homeOf: (address: string) => string): void {
-    const { service, clock, keepsHistory } = this.#options;
+  /** Records for its script what it can learn now. */
+  noteActions(sites: readonly Site[]): void {
+    const { clock, keepsHistory } = this.#options;
     if (this.daemon === undefined || !keepsHistory) return;
     for (const other of sites) {
       const isConnected = this.isConnectedTo(other);
@@ -332,6 +332,12 @@ export class Site implements Member {
       this.#facts.set(other.id, { ...facts, isConnected, isGranted });
     }
     this.script.update({ clusters: new Map(this.#facts) }, clock.wall());
+  }
+
+  /** Records for its script which clusters its clients reach. A move has several writes, so call this only between moves. */
+  noteReach(homeOf: (address: string) => string): void {
+    const { service, clock, keepsHistory } = this.#options;
+    if (this.daemon === undefined || !keepsHistory) return;
     this.script.observe({ import: this.cluster.reached(service, HTTP.name).map(homeOf) }, clock.wall());
   }
 

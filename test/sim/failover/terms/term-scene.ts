@@ -205,11 +205,9 @@ export class TermScene implements AsyncDisposable {
    */
   async settle(waitMs = 0): Promise<void> {
     await this.#exchange();
-    await this.clock.advance(waitMs);
-    this.#noteScripts();
+    await this.#pass(waitMs);
     await this.#exchange();
-    await this.clock.advance(WRITTEN_MS);
-    this.#noteScripts();
+    await this.#pass(WRITTEN_MS);
     for (const site of this.sites) spreadPromotions(this.sites.filter((other) => site.isConnectedTo(other)));
     for (const site of this.sites) site.noteExports(this.sites);
     for (const site of this.sites) site.backUp();
@@ -242,19 +240,20 @@ export class TermScene implements AsyncDisposable {
     }
   }
 
-  #noteScripts(): void {
+  async #pass(durationMs: number): Promise<void> {
     const homeOf = (address: string) => this.#installations.find((site) => site.isHome(address))!.id;
-    for (const site of this.sites) site.noteScript(this.sites, homeOf);
+    for (const site of this.sites) site.noteActions(this.sites);
+    await this.clock.advance(durationMs);
+    for (const site of this.sites) site.noteReach(homeOf);
   }
 
   async #exchange(): Promise<void> {
     for (let round = 0; round < 3; round += 1) {
-      this.#noteScripts();
-      await this.clock.advance(SECOND_MS);
+      await this.#pass(SECOND_MS);
       for (const site of this.sites) site.receiveFrom(this.sites, this.#otherLogs);
       for (const { daemon } of this.sites) await daemon?.settled();
     }
-    await this.clock.advance(SECOND_MS);
+    await this.#pass(SECOND_MS);
   }
 
   #plan(to: Site | undefined, contexts: readonly Site[]): Annotations | undefined {
