@@ -367,3 +367,18 @@ test("a move that was not written says so, although its cause has changed before
   await east.pass(10);
   assert.match((await east.lines()).join("\n"), /should have moved.*west is unreachable/);
 });
+
+test("a shortage that an attached Service learns of after the loss of its pods has a cause", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setRules(CART, DEFAULT_RULES);
+  east.cluster.annotate("cart", { "causeway.dev/attach": "cart" });
+  setReady(east, 4);
+  await east.start();
+  await east.pass(60);
+  setTerm(east, "0");
+  east.setWest({ record: { claim: { term: 1 }, followed: { term: 1, cluster: WEST } } });
+  await east.pass(60);
+  east.cluster.setPods(CART, [makeEndpoint("10.1.0.1")]);
+  await east.pass(60);
+  assert.match((await east.lines()).at(-1)!, /from east to east, west: east has too few ready endpoints/);
+});
