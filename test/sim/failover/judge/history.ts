@@ -119,7 +119,9 @@ function findOmissions(
     const isFirstExport =
       before.clusters.length === 0 &&
       restarts.some(({ atMs }) => atMs >= before.afterMs) &&
-      actions.some(({ kind, atMs }) => kind === "export" && isNear(atMs, reach, SLACK_MS));
+      actions.some(
+        ({ kind, atMs }) => (kind === "export" || kind === "connect") && isNear(atMs, reach, SLACK_MS),
+      );
     return (
       isFirstExport ||
       (hasGrown(before, reach) && restarts.some(({ atMs }) => isNear(atMs, reach, OMITTED_MS)))
