@@ -124,6 +124,15 @@ export class Translations {
     return entry ? moveInto(entry.from, address) : address;
   }
 
+  /** Whether an address that the former translations have produced becomes another one that can be reached. */
+  replaces(former: Translations, cluster: ClusterId, address: string): boolean {
+    const original = former.originalOf(cluster, address);
+    return (
+      this.translate(cluster, original) !== former.translate(cluster, original) &&
+      this.whyUnreachable(cluster, { address: original }) === undefined
+    );
+  }
+
   /** Returns why a connection would not reach an address that a member has published; undefined if nothing prevents it. */
   whyUnreachable(cluster: ClusterId, original: Pick<Address, "address">): string | undefined {
     const refused = this.#refused.get(cluster)?.find(({ from }) => from.has(original));

@@ -103,3 +103,16 @@ test("Translations.translateEndpoint keeps the name that a pod of a headless ser
   assert.equal(hostnameOf("Headless", { hostname: "db-0" }), "db-0");
   assert.equal(hostnameOf("ClusterSetIP"), undefined);
 });
+
+test("Translations.replaces is true only for an address that gets another one, which can be reached", () => {
+  const [first, second] = ["10.8.0.0/16=10.101.0.0/16", "10.9.0.0/16=10.102.0.0/16"];
+  const former = translationsOf({ west: [first, second] });
+  const listReplaced = (members: Parameters<typeof translationsOf>[0]) =>
+    ["10.101.0.1", "10.102.0.1", "10.8.0.9", "10.7.0.1"].filter((address) =>
+      translationsOf(members).replaces(former, WEST, address),
+    );
+  assert.deepEqual(listReplaced({ west: [first, "10.9.0.0/16=10.103.0.0/16"] }), ["10.102.0.1"]);
+  assert.deepEqual(listReplaced({ west: [first] }), ["10.102.0.1"]);
+  assert.deepEqual(listReplaced({ west: [first, "10.9.0.0/16=10.42.0.0/16"] }), [], "the entry is refused");
+  assert.deepEqual(listReplaced({ west: [first, second], north: ["10.8.0.0/16=10.104.0.0/16"] }), []);
+});
