@@ -70,7 +70,7 @@ export function judgeHistory(script: Script, report: Report, expectations: Expec
   const failures = entries.filter(({ level }) => level === "warning" || level === "critical");
   const about = (entry: ReportedEntry, text: string): string => `"${entry.message}" at ${entry.atMs} ${text}`;
   return [
-    ...[...reaches].flatMap(([client, each]) => findOmissions(client, each, actions, report)),
+    ...[...reaches].flatMap(([client, each]) => findOmissions(client, each, script, report)),
     ...entries
       .filter(({ kind }) => kind === "move")
       .flatMap((entry) => judgeCauses(entry, actions, reactionMs).map((text) => about(entry, text))),
@@ -92,7 +92,7 @@ export function judgeHistory(script: Script, report: Report, expectations: Expec
 function findOmissions(
   client: string,
   reaches: readonly Reach[],
-  actions: readonly Action[],
+  { actions, unimportedMs }: Script,
   { cluster, entries, dropped, beganMs, nowMs }: Report,
 ): readonly string[] {
   const moves = entries.filter(
@@ -115,17 +115,11 @@ function findOmissions(
   };
   const isLearned = (at: number): boolean => {
     const [before, reach] = [reaches[at - 1]!, reaches[at]!];
-    const restarts = actions.filter(({ kind, atMs }) => kind === "restart" && atMs <= reach.atMs + SLACK_MS);
-    const isFirstExport =
-      before.clusters.length === 0 &&
-      restarts.some(({ atMs }) => atMs >= before.afterMs) &&
-      actions.some(
-        ({ kind, atMs }) => (kind === "export" || kind === "connect") && isNear(atMs, reach, SLACK_MS),
-      );
-    return (
-      isFirstExport ||
-      (hasGrown(before, reach) && restarts.some(({ atMs }) => isNear(atMs, reach, OMITTED_MS)))
+    const isFirstExport = unimportedMs.values().some((atMs) => isNear(atMs, reach, SLACK_MS));
+    const isNewDaemon = actions.some(
+      ({ kind, atMs }) => kind === "restart" && isNear(atMs, reach, OMITTED_MS),
     );
+    return hasGrown(before, reach) && (isFirstExport || isNewDaemon);
   };
   return reaches.flatMap((reach, at) => {
     const before = reaches[at - 1];

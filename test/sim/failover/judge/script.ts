@@ -70,6 +70,8 @@ export class Script {
   readonly actions: Action[] = [];
   /** By client: the name of an attached Service, or `import`. */
   readonly reaches = new Map<string, Reach[]>();
+  /** When the cluster was seen without a ServiceImport, and had none since the start of its daemon. */
+  readonly unimportedMs = new Set<number>();
   #facts: Facts = { clusters: new Map() };
   #observedMs = 0;
 

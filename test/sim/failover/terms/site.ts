@@ -98,6 +98,8 @@ export class Site implements Member {
   readonly #revoked = new Set<ClusterId>();
   /** Each cluster as it was at the last contact. */
   readonly #facts = new Map<string, ClusterFacts>();
+  /** Whether it has had a ServiceImport since the start of its daemon. */
+  #hasImported = false;
   #namespaceCount = 0;
   #outputs: OutputReader | undefined;
   #exportedAtMs = 0;
@@ -265,6 +267,7 @@ export class Site implements Member {
     const member = memberRecord(this.id, { instanceUid });
     this.#outputs = new this.product.OutputReader(this.id, api);
     this.script.actions.push({ kind: "restart", atMs: clock.wall() });
+    this.#hasImported = false;
     this.daemon = await this.product.start({ member, client, clock, random, hasIstio: true, keepsHistory });
   }
 
@@ -338,6 +341,8 @@ export class Site implements Member {
   noteReach(homeOf: (address: string) => string): void {
     const { service, clock, keepsHistory } = this.#options;
     if (this.daemon === undefined || !keepsHistory) return;
+    this.#hasImported ||= this.cluster.api.get(IMPORTS, service) !== undefined;
+    if (!this.#hasImported) this.script.unimportedMs.add(clock.wall());
     this.script.observe({ import: this.cluster.reached(service, HTTP.name).map(homeOf) }, clock.wall());
   }
 
