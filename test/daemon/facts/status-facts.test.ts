@@ -1,11 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Started } from "../../../src/daemon/facts/started.ts";
-import { findDefaultPolicyWarnings, listOwnProblems } from "../../../src/daemon/facts/status-facts.ts";
+import {
+  findDefaultPolicyWarnings,
+  gatherStatus,
+  listOwnProblems,
+} from "../../../src/daemon/facts/status-facts.ts";
+import { Replica } from "../../../src/daemon/replica.ts";
 import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { member } from "../../http/facts.ts";
-import { CRDS, crd, MEMBERS, World } from "../../kubernetes/world.ts";
+import { CRDS, crd, MEMBERS, SLICES, selectedPods, World } from "../../kubernetes/world.ts";
 import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
+import { CONFIG } from "../../sim/failover/daemon.ts";
 
 test("listOwnProblems reports lost revocations when the ClusterSetMember CRD was missing at the start", async () => {
   await using world = await World.begun((api) =>
@@ -37,4 +43,35 @@ test("findDefaultPolicyWarnings compares the configured default policy with the 
   assert.deepEqual(reasonsFor(), []);
   assert.deepEqual(reasonsFor(EAST, WEST), ["UnknownCluster", "WithoutEffect"]);
   assert.deepEqual(reasonsFor(EAST, WEST, NORTH), []);
+});
+
+test("gatherStatus works before the DNS server has started", () => {
+  const { dns } = gatherStatus({ config: CONFIG, cluster: EAST } as Started);
+  assert.deepEqual([dns.listening, dns.synced, dns.queries], [[], false, 0]);
+});
+
+test("gatherStatus blames the daemon's DNS Service for failed forwarding only if it has no ready pod", async () => {
+  await using world = await World.begun();
+  const result = { zone: "clusterset.local", reason: "SERVFAIL" };
+  const started = {
+    config: CONFIG,
+    kubernetes: world.kubernetes,
+    replica: new Replica({ ...CONFIG, namespace: "shop" }),
+    dns: { forwardingChecks: [{ result }] },
+  } as unknown as Started;
+  const reasonAfter = async (change: () => unknown) => {
+    change();
+    await world.settle();
+    return gatherStatus(started).dns.forwarding[0]?.reason;
+  };
+  const metadata = { namespace: "shop", name: "causeway-dns" };
+  assert.equal(await reasonAfter(() => {}), "SERVFAIL");
+  assert.equal(
+    await reasonAfter(() => world.api.put("services", { metadata, spec: { ports: [{ port: 53 }] } })),
+    "Service shop/causeway-dns selects no ready pod",
+  );
+  assert.equal(
+    await reasonAfter(() => world.api.put(SLICES, selectedPods("causeway-dns", ["10.1.0.1"]))),
+    "SERVFAIL",
+  );
 });

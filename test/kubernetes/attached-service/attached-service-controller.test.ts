@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { withFailureFacts } from "../../../src/daemon/pipeline/health-checks.ts";
 import { MAX_ATTACHED_PER_IMPORT } from "../../../src/model/attached-service.ts";
 import { type ClusterId, parseServiceName } from "../../../src/model/names.ts";
+import type { PathView } from "../../../src/model/path.ts";
 import type { ServiceRecord } from "../../../src/model/record.ts";
 import type { JsonObject } from "../../../src/text/json.ts";
 import { fields, items, text } from "../../../src/text/json.ts";
@@ -704,4 +706,45 @@ test("AttachedServiceController repeats a refused write as soon as the namespace
   });
   await world.settle();
   assert.equal(countAttached(), 2);
+});
+
+test("a Service that was annotated while no daemon ran gets the Event Attached", async () => {
+  await using world = await importing();
+  await world.stop();
+  putService(world, "basket", { [ATTACH]: "cart" });
+  await world.restart();
+  assert.ok(eventsOf(world).includes("Normal Attached Service/basket"));
+});
+
+test("a slice of another controller that has the name of an attached slice is kept and reported", async () => {
+  await using world = await attached();
+  const name = text(fields(addedTo(world, "cart")[0]?.metadata).name);
+  await world.stop();
+  world.api.remove(SLICES, `shop/${name}`);
+  const foreign = selectedPods("other", ["10.9.0.1"]);
+  world.api.put(SLICES, { ...foreign, metadata: { ...fields(foreign.metadata), name } });
+  await world.restart();
+  assert.equal(slicesOf(world, "other").length, 1);
+  assert.match(
+    problemsOf(world).join(),
+    new RegExp(`PartlyAttached .*${name} belongs to another controller`),
+  );
+});
+
+test("a port of an attached Service with an unknown protocol is ignored", async () => {
+  const ports = [HTTP, { name: "future", protocol: "QUIC", port: 443 }];
+  await using world = await attached({ isExported: false, spec: { ports } });
+  assert.deepEqual(backendsOf(world), { ready: [OWN], reserve: [IN_WEST, IN_NORTH] });
+  assert.deepEqual(problemsOf(world), []);
+});
+
+test("a broken path counts as in use if only an attached Service sends traffic over it", async () => {
+  await using world = await importing();
+  putService(world, "cart-west", { [ATTACH]: "cart", [CLUSTERS]: "west" });
+  await world.settle();
+  const path = { state: "broken", servicesInUse: 0 } as PathView;
+  assert.deepEqual(
+    [WEST, NORTH].map((cluster) => withFailureFacts(path, cluster, world.kubernetes).servicesInUse),
+    [1, 0],
+  );
 });

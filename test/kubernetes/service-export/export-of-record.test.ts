@@ -59,3 +59,24 @@ test("a retained export loses a stored address that the settings do not allow", 
   await restartWithoutCrd(world);
   assert.equal(externalOf(world), undefined);
 });
+
+test("a retained export keeps its drain and its ban on handshakes after a restart", async () => {
+  await using world = await exportWith({ "causeway.dev/handshakes": "off", "causeway.dev/drain": "true" });
+  await restartWithoutCrd(world);
+  const { forbidsHandshakes, drain } = ownRecord(world);
+  assert.deepEqual([forbidsHandshakes, drain?.kind], [true, "draining"]);
+});
+
+test("a retained export keeps a declared port beside one that has the Service's own number", async () => {
+  const ports = [
+    { name: "http", protocol: "TCP", port: 80 },
+    { name: "https", protocol: "TCP", port: 443 },
+  ];
+  const annotations = { ...DECLARED, "causeway.dev/external-ports": "http=80,https=8443" };
+  await using world = await exportWith(annotations, { metadata, spec: { ports } });
+  await restartWithoutCrd(world);
+  assert.deepEqual(
+    ownRecord(world).externalAddresses?.ports.map(({ port }) => port),
+    [80, 8443],
+  );
+});

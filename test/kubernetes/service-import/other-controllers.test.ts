@@ -142,3 +142,20 @@ test("a Service follows its export while a webhook denies its second family", as
   await world.settle(110_000);
   assert.deepEqual(ipsOf(world), ["10.96.0.2", "fd00:96::3"]);
 });
+
+test("a service that is exported again does not wait because of an earlier refusal of its second IP family", async () => {
+  await using world = await importingFamilies("IPv4", "IPv6");
+  world.api.families = ["IPv4", "IPv6"];
+  world.api.fault = ({ resource, body }) =>
+    resource === "services" && items(fields(fields(body).spec).ipFamilies).length === 2
+      ? status(403, "Forbidden", 'admission webhook "policy" denied the request')
+      : undefined;
+  SIGNS_OF_IPV6.ServiceCIDR(world.api);
+  await world.settle();
+  world.removeExport(WEST, CART);
+  await world.settle();
+  world.api.fault = () => undefined;
+  world.setExport(makeState(WEST, { ipFamilies: ["IPv4", "IPv6"] }));
+  await world.settle();
+  assert.deepEqual(ipsOf(world), ["10.96.0.2", "fd00:96::3"]);
+});

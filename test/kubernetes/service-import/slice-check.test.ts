@@ -155,3 +155,11 @@ test("SliceCheck reads no service while nothing changes", async (t) => {
   await world.settle(REPORTED_MS);
   assert.ok(reads.mock.callCount() > 0);
 });
+
+test("SliceCheck reports an imported slice that a webhook gives to another Service", async () => {
+  await using world = await importing();
+  await mutate(world, SLICES, ({ metadata }) => {
+    Object.assign(fields(fields(metadata).labels), { "kubernetes.io/service-name": "other" });
+  });
+  assert.match(reportOf(world), /^WrongEndpoints: /);
+});
