@@ -62,7 +62,7 @@ test("gatherStatus blames the daemon's DNS Service for failed forwarding only if
   const reasonAfter = async (change: () => unknown) => {
     change();
     await world.settle();
-    return gatherStatus(started).dns.forwarding[0]?.reason;
+    return gatherStatus(started).dns.forwarding?.[0]?.reason;
   };
   const metadata = { namespace: "shop", name: "causeway-dns" };
   assert.equal(await reasonAfter(() => {}), "SERVFAIL");
