@@ -71,10 +71,17 @@ for (const replicas of [1, 2])
     });
   });
 
+const guide = (name: string) => `deploy/manual/guide/${name}.md`;
+/** An exercise has the form of a page, and shows what the guide only states. */
+const exercise = (name: string) => `test/clients/exercises/${name}.md`;
+
 /** The pages of one list share a demo. */
 const READINGS: readonly (readonly string[])[] = [
-  ["README.md", "deploy/manual/guide/tutorial.md"],
-  ...["services", "failover", "incident", "maintain"].map((name) => [`deploy/manual/guide/${name}.md`]),
+  ["README.md", guide("tutorial"), exercise("links")],
+  [guide("services")],
+  [guide("failover"), exercise("failover")],
+  [guide("incident"), "deploy/runbooks/service-rules.md", exercise("incident")],
+  [guide("maintain"), exercise("replace-a-cluster")],
 ];
 
 test("the tutorial names no file of a clone, so that it also works on an installed demo", () => {

@@ -8,7 +8,7 @@ import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts"
 import { commandsInPage } from "../../cli/suggested-commands.ts";
 import { RUNBOOKS } from "../../deploy/runbooks.ts";
 import { causeway } from "../../support/run-command.ts";
-import { blocksOf, partOf, runInShell } from "../documents.ts";
+import { blocksOf, runInShell } from "../documents.ts";
 import { findKubectl } from "../kubectl.ts";
 import { CONTEXTS, untilUndisturbed, useDemo } from "./demo.ts";
 
@@ -113,9 +113,13 @@ test("status and explain warn while unchecked endpoints get traffic in a cluster
 });
 
 test("the policy to which drain refers takes one service out of a cluster without a daemon", async () => {
-  await expectCommand(`drain west --service shop/cart ${CONTEXTS}`, 3, /give west weight 0 .* docs incident/);
-  const page = readFileSync(`${PROJECT}deploy/manual/guide/incident.md`, "utf8");
-  const [copy, weight, , restore = ""] = blocksOf(partOf(page, "## Change the rules of one service"), "sh");
+  await expectCommand(
+    `drain west --service shop/cart ${CONTEXTS}`,
+    3,
+    /give west weight 0 .* docs service-rules/,
+  );
+  const page = readFileSync(`${PROJECT}deploy/runbooks/service-rules.md`, "utf8");
+  const [copy, weight, , restore = ""] = blocksOf(page, "sh");
   const setup = `export KUBECONFIG=${demo.kubeconfig} PATH="${PROJECT}src/cli:$PATH"\n`;
   const run = async (lines: string) => runInShell(folder, await findKubectl(), setup + lines);
   await run(`${copy}${weight?.replace(/^kubectl causeway .*/m, "")}`);

@@ -91,10 +91,11 @@ export async function run(lines: string): Promise<string> {
 }
 
 export const INCIDENT_PAGE = readFileSync(`${PROJECT}deploy/manual/guide/incident.md`, "utf8");
+const RULES_PAGE = readFileSync(`${PROJECT}deploy/runbooks/service-rules.md`, "utf8");
 
-/** Runs the first commands below a heading of the incident page, for another service than that of its example. */
+/** Runs the first commands below a heading of the runbook `service-rules`, for another service than that of its example. */
 export function runRecipe(heading: string, service: string, context = "north"): Promise<string> {
   const [namespace = "", name = ""] = service.split("/");
-  const [commands] = blocksOf(INCIDENT_PAGE.split(`# ${heading}\n`)[1]!, "sh");
+  const [commands] = blocksOf(RULES_PAGE.split(`# ${heading}\n`)[1]!, "sh");
   return run(commands!.replaceAll("shop", namespace).replaceAll("cart", name).replaceAll("north", context));
 }

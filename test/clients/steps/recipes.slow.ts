@@ -1,4 +1,4 @@
-/** The recipes of the incident page that move traffic. Those for a primary, a pause and a revocation are steps of problems. */
+/** The recipes for incidents that move traffic. Those for a primary, a pause and a revocation are steps of problems. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";

@@ -1,9 +1,10 @@
-/** Real clients with open connections, with their defaults, and with the node agent and the recipes of deploy/manual/guide/clients.md. */
+/** Real clients with open connections, with their defaults, and with the node agent and the recipes of deploy/manual/topics/client-recipes.md. */
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { before, beforeEach, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { commandsOf } from "../../clients/documents.ts";
+import { readManual } from "../../clients/install/manual.ts";
 import { setCordon } from "../failures/staged/daemon-pods.ts";
 import { createNamespace, until } from "../failures/staged/pods.ts";
 import { cutPower, east, ON_REAL_NODES, SHOP, shell, west } from "../kubelet/shop.ts";
@@ -22,7 +23,6 @@ import {
   DNS_CACHE_MS,
   deployServers,
   installWithXds,
-  PAGE,
   promote,
   raiseTerm,
   returnToWest,
@@ -171,7 +171,9 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
       assert.deepEqual(lossesOf(clients.pod("recipe"), client, sinceMs), [], client);
 
     const restartMs = Date.now();
-    await shell.run(commandsOf(PAGE, "## Move open connections").replaceAll("west", "east"));
+    await shell.run(
+      commandsOf(readManual("guide/clients"), "## Move open connections").replaceAll("west", "east"),
+    );
     await clients.observeMove("Restart of the standby", west, restartMs, MINUTE_MS);
     clients.assertMoved("defaults", POOLS, west, restartMs, MINUTE_MS);
     assertRestartWasGraceful(clients, restartMs);

@@ -9,10 +9,12 @@ const SUFFIXES = { go: "go", ts: "ts", python: "py", java: "java" };
 const withoutIndentation = (text: string): string => text.replaceAll(/^\s+/gm, "");
 
 for (const [language, suffix] of Object.entries(SUFFIXES)) {
-  test(`the programs in the tests of pools contain each ${language} block of clients.md`, () => {
+  test(`the programs in the tests of pools contain each ${language} block of client-recipes.md`, () => {
     const files = globSync(`${import.meta.dirname}/programs/**/*.${suffix}`);
     const sources = withoutIndentation(files.map((file) => readFileSync(file, "utf8")).join(""));
-    const parts = blocksOf(readManual("guide/clients"), language).flatMap((block) => block.split("\n\n"));
+    const parts = blocksOf(readManual("topics/client-recipes"), language).flatMap((block) =>
+      block.split("\n\n"),
+    );
     assert.ok(parts.length > 0);
     for (const part of parts)
       assert.ok(sources.includes(withoutIndentation(part)), `no program has:\n${part}`);

@@ -13,7 +13,7 @@ import { resourcePath, type TestCluster } from "../support/test-cluster.ts";
 import { isOf } from "../support/traffic.ts";
 import { deploymentOf, programs, SHARED, TLS } from "./host-pods.ts";
 
-export const PAGE = readManual("guide/clients");
+export const PAGE = readManual("topics/client-recipes");
 /** The names of the services, by the settings of their servers. Each also has a headless service. */
 export const SERVICES = { defaults: "cart", recipe: "cart-recipe" } as const;
 const REPLICAS = 2;

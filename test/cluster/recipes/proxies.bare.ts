@@ -1,4 +1,4 @@
-/** Runs the configurations for nginx and HAProxy, and the curl command, of deploy/manual/guide/clients.md. */
+/** Runs the configurations for nginx and HAProxy, and the curl command, of deploy/manual/topics/client-recipes.md. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ import { installAndJoin } from "./clusterset.ts";
 const { clusters } = openClusters();
 const [other, own] = [clusters[0]!, clusters[1]!];
 const shell = new Shell();
-const PAGE = readManual("guide/clients");
+const PAGE = readManual("topics/client-recipes");
 const ENV = ["env", ...variablesFor(await unpackDebian("proxies", ["nginx", "haproxy"], log))];
 const [HAPROXY = "", SRV_LINE = ""] = blocksOf(PAGE, "haproxy");
 /** A request may take several attempts of 1 s. */

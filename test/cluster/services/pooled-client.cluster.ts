@@ -1,4 +1,4 @@
-/** One short case of the tests in ../pools: grpc-js with the recipes of deploy/manual/guide/clients.md. */
+/** One short case of the tests in ../pools: grpc-js with the recipes of deploy/manual/topics/client-recipes.md. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Pod, startPods, untilRulesExist } from "../failures/staged/pods.ts";
