@@ -1,11 +1,11 @@
-import { Resolver } from "../../src/daemon/resolver.ts";
+import { Resolver } from "../../src/daemon/resolver/resolver.ts";
 import { DEFAULT_RULES, type RecoveryDelay } from "../../src/model/failover.ts";
 import type { MemberView } from "../../src/model/member.ts";
 import { parseClusterId, parseServiceName, type ServiceName } from "../../src/model/names.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
 import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
 import { partOf, routesOf } from "../../src/resolve/traffic/routes.ts";
-import { plainSources } from "../../test/daemon/resolver-sources.ts";
+import { plainSources } from "../../test/daemon/resolver/resolver-sources.ts";
 import { VirtualClock } from "../../test/support/virtual-clock.ts";
 
 const CLUSTERS = Array.from({ length: 10 }, (_, at) => parseClusterId(`c${at}`));

@@ -3,8 +3,8 @@ import { memberStatus } from "../../src/kubernetes/clusterset-member/member-stat
 import type { ClusterSetMemberObject } from "../../src/kubernetes/objects/types.ts";
 import type { PeerState } from "../../src/model/member.ts";
 import { EAST, NORTH, WEST } from "../resolve/builders.ts";
-import { memberOf } from "./resolver-fixture.ts";
-import { ReturningService } from "./return-fixture.ts";
+import { memberOf } from "./resolver/resolver-fixture.ts";
+import { ReturningService } from "./resolver/return-fixture.ts";
 
 /** A {@link ReturningService} that stores its holds and sizes, and continues from stored ones. */
 export class Replica extends ReturningService {

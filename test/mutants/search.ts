@@ -9,7 +9,7 @@ export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/cli/install/*.ts": ["cli/install/!(install|install-plan)", "cli/install/install{-plan,}"],
   // A fault in `process-tree.ts` could end other processes, or delete another folder.
   "src/cli/transport/!(process-tree).ts": ["cli/transport/*", "cli/{kubectl,common/daemon-client}"],
-  "src/daemon/*.ts": ["daemon/!(long-returns|quiet-days|idle-gc)"],
+  "src/daemon/*.ts": ["daemon/!(idle-gc)"],
   "src/daemon/facts/*.ts": ["daemon/facts/*"],
   "src/daemon/failed-addresses/*.ts": ["daemon/failed-addresses/*"],
   "src/daemon/history/*.ts": ["daemon/history/*"],
@@ -18,6 +18,7 @@ export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
     "daemon/pipeline/!(large-cluster)",
     "sim/failover/half-failures/{takeover,restarts}",
   ],
+  "src/daemon/resolver/*.ts": ["daemon/resolver/!(long-returns|quiet-days)"],
   "src/gossip/membership/*.ts": [
     "gossip/membership/*",
     "gossip/{relays,connections}/*",
@@ -47,14 +48,19 @@ export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
   "src/resolve/attach/*.ts": [
     "resolve/attach/*",
     "resolve/duplicate-endpoints",
-    "daemon/return{,-advice}",
+    "daemon/resolver/return{,-advice}",
     "kubernetes/attached-service/headless-services",
   ],
-  "src/resolve/return/*.ts": ["resolve/return/*", "daemon/{return,histories,pipeline/stored-recoveries}"],
+  "src/resolve/return/*.ts": [
+    "resolve/return/*",
+    "daemon/resolver/{return,histories}",
+    "daemon/pipeline/stored-recoveries",
+  ],
   "src/resolve/selection/*.ts": [
     "resolve/selection/!(primary)",
     "resolve/{decide-eligibility,regions,outside,traffic/*}",
-    "daemon/{hold,pause,drain,return,histories,pipeline/stored-recoveries}",
+    "daemon/resolver/{hold,pause,drain,return,histories}",
+    "daemon/pipeline/stored-recoveries",
   ],
   "src/resolve/terms/*.ts": ["resolve/terms/*", "resolve/selection/primary"],
   "src/trust/*.ts": ["trust/!(identity)", "trust/identity"],

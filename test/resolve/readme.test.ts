@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { partOf } from "../clients/documents.ts";
-import { ReturningService, xdsPercents } from "../daemon/return-fixture.ts";
+import { ReturningService, xdsPercents } from "../daemon/resolver/return-fixture.ts";
 import { EAST, NORTH, WEST } from "./builders.ts";
 
 const CLUSTERS = [EAST, WEST, NORTH];

@@ -1,10 +1,10 @@
-import { Resolver } from "../../src/daemon/resolver.ts";
+import { Resolver } from "../../src/daemon/resolver/resolver.ts";
 import { type ClusterId, parseClusterId } from "../../src/model/names.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import type { LogState } from "../../src/store/log-state.ts";
 import { MemoryBudget } from "../../src/store/memory-budget.ts";
 import { STORE_LIMITS, Store } from "../../src/store/store.ts";
-import { plainSources } from "../daemon/resolver-sources.ts";
+import { plainSources } from "../daemon/resolver/resolver-sources.ts";
 import { Origin } from "../gossip/origin.ts";
 import { member } from "../http/facts.ts";
 import { exportState } from "../sim/world/exports.ts";

@@ -5,7 +5,7 @@ import type { ServiceName } from "../../model/names.ts";
 import type { WithdrawnImport } from "../../problems/facts.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import type { ResolvedChanges } from "../resolver.ts";
+import type { ResolvedChanges } from "../resolver/resolver.ts";
 
 /** Queries this soon after the end of an import are no sign of a client: tools wait for the name to disappear. */
 const GRACE_MS = 8_000;

@@ -2,7 +2,7 @@ import type { GroupedLog } from "../../kubernetes/reconcile/grouped-log.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { Table } from "../../resolve/table/table.ts";
-import type { ResolvedChanges } from "../resolver.ts";
+import type { ResolvedChanges } from "../resolver/resolver.ts";
 
 /** Logs when this cluster starts or stops importing a service, and why. The lines are grouped by exporting cluster. */
 export function logImports(groupedLog: GroupedLog, changes: ResolvedChanges, table: Table): void {

@@ -1,7 +1,7 @@
 import { AddressRanges } from "../../model/network/ranges.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { TURN_BUDGET_MS } from "../../runtime/event-loop.ts";
-import type { Resolver } from "../resolver.ts";
+import type { Resolver } from "../resolver/resolver.ts";
 
 /** After a search that took longer than a turn, further changes are collected for this time. */
 const COLLECT_MS = 1_000;

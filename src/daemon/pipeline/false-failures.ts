@@ -1,6 +1,6 @@
 import { readRecovery } from "../../kubernetes/clusterset-member/stored-recovery.ts";
 import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
-import type { Resolver } from "../resolver.ts";
+import type { Resolver } from "../resolver/resolver.ts";
 
 /**
  * Replaces the failures that a cut-off follower has counted with those that the leader has stored. Otherwise the follower would

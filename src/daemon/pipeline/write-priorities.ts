@@ -4,7 +4,7 @@ import type { ServiceName } from "../../model/names.ts";
 import { hasLosses } from "../../resolve/table/lost-endpoints.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import { isFailover, outlineOf } from "../../resolve/traffic/failover-outline.ts";
-import type { ResolvedChanges } from "../resolver.ts";
+import type { ResolvedChanges } from "../resolver/resolver.ts";
 
 /** The priorities of the changed services that fail over or have lost endpoints. The other changes have the default priority. */
 export function findWritePriorities(

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
 import { logImports } from "../../../src/daemon/logging/import-log.ts";
-import type { ResolvedChanges } from "../../../src/daemon/resolver.ts";
+import type { ResolvedChanges } from "../../../src/daemon/resolver/resolver.ts";
 import { GroupedLog } from "../../../src/kubernetes/reconcile/grouped-log.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import { Table } from "../../../src/resolve/table/table.ts";

@@ -4,7 +4,7 @@ import { withTranslatedDaemons } from "../../../src/daemon/pipeline/translations
 import { Translations } from "../../../src/model/network/translation.ts";
 import { member } from "../../http/facts.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
-import { Fixture, memberOf } from "../resolver-fixture.ts";
+import { Fixture, memberOf } from "../resolver/resolver-fixture.ts";
 
 test("withTranslatedDaemons lets the health check reach the daemons of a translated member, whatever its network", () => {
   const entries = [

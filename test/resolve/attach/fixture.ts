@@ -5,7 +5,7 @@ import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
 import { attachmentText } from "../../../src/resolve/report/attachment-report.ts";
 import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
-import { toEndpoints } from "../../daemon/return-fixture.ts";
+import { toEndpoints } from "../../daemon/resolver/return-fixture.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeInput, makeState, NORTH, WEST } from "../builders.ts";
 
 export const OWN = makeEndpoint("10.1.0.1");

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { ImportedCluster } from "../../../src/model/imported-service.ts";
 import { assume } from "../../../src/resolve/forecast/assumed-inputs.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
-import { toEndpoints } from "../../daemon/return-fixture.ts";
+import { toEndpoints } from "../../daemon/resolver/return-fixture.ts";
 import { PROBE } from "../../sim/failover/settings.ts";
 import {
   atDefaultPort,

@@ -2,7 +2,7 @@ import type { ImportedCluster } from "../../../src/model/imported-service.ts";
 import type { ClusterSize } from "../../../src/model/recovery.ts";
 import type { Observation, Pods } from "../../../src/resolve/return/observe-pods.ts";
 import type { Candidate } from "../../../src/resolve/selection/plan.ts";
-import { toEndpoints } from "../../daemon/return-fixture.ts";
+import { toEndpoints } from "../../daemon/resolver/return-fixture.ts";
 import { EAST, makeState, resolve } from "../builders.ts";
 
 export const NOW_MS = 1_000_000;

@@ -7,7 +7,7 @@ import {
   SHARED_TIER,
   toEndpoints,
   xdsPercents,
-} from "../../daemon/return-fixture.ts";
+} from "../../daemon/resolver/return-fixture.ts";
 import { CART, EAST, makeState, NORTH, resolve, WEST, wishes } from "../builders.ts";
 
 const SIX = "rrrrrr";

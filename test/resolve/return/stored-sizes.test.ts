@@ -8,8 +8,8 @@ import {
   toStored,
 } from "../../../src/resolve/return/stored-sizes.ts";
 import { Replica } from "../../daemon/replica-fixture.ts";
-import { EXPIRE_AFTER_MS } from "../../daemon/resolver-fixture.ts";
-import { SHARED_TIER, xdsPercents } from "../../daemon/return-fixture.ts";
+import { EXPIRE_AFTER_MS } from "../../daemon/resolver/resolver-fixture.ts";
+import { SHARED_TIER, xdsPercents } from "../../daemon/resolver/return-fixture.ts";
 import { CART, EAST } from "../builders.ts";
 import { defined, makeCluster, makeSize } from "./builders.ts";
 

@@ -5,7 +5,7 @@ import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { explanationText } from "../../../src/resolve/report/explain-text.ts";
 import { withReachableEndpoints } from "../../../src/resolve/selection/cross-network.ts";
-import { toEndpoints } from "../../daemon/return-fixture.ts";
+import { toEndpoints } from "../../daemon/resolver/return-fixture.ts";
 import { EAST, makeContext, makeEndpoint, makeFacts, makeState, resolve, WEST, wishes } from "../builders.ts";
 
 const BALANCER: ExternalAddresses = {

@@ -4,7 +4,7 @@ import type { Finding } from "../../../src/model/health.ts";
 import { MAX_PORT_LISTS_PER_SERVICE } from "../../../src/model/limits.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
 import { importCluster } from "../../../src/resolve/selection/import-cluster.ts";
-import { toEndpoints } from "../../daemon/return-fixture.ts";
+import { toEndpoints } from "../../daemon/resolver/return-fixture.ts";
 import { EAST, HTTP, makeEndpoint, makeFacts, makeState, silentFor, WEST } from "../builders.ts";
 
 function importWest(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { routesOf } from "../../../src/resolve/traffic/routes.ts";
-import { toEndpoints } from "../../daemon/return-fixture.ts";
+import { toEndpoints } from "../../daemon/resolver/return-fixture.ts";
 import { EAST, makeState, resolve, type Setting, WEST } from "../builders.ts";
 import { following, promotionOf } from "../term-builders.ts";
 

@@ -5,7 +5,7 @@ import type { ImportedCluster, ImportedService } from "../../../src/model/import
 import type { ServiceExportState } from "../../../src/model/record.ts";
 import { withExternalEndpoints } from "../../../src/resolve/selection/cross-network.ts";
 import { PodFailures } from "../../../src/resolve/selection/pod-failures.ts";
-import { SHARED_TIER, toEndpoints } from "../../daemon/return-fixture.ts";
+import { SHARED_TIER, toEndpoints } from "../../daemon/resolver/return-fixture.ts";
 import { CART, EAST, HTTP, makeState, NORTH, resolve, WEST, wishes } from "../builders.ts";
 
 const PROBE = { probe: {} } as Partial<FailoverRules>;

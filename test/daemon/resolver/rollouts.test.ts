@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClusterId } from "../../src/model/names.ts";
-import { reportPolicy } from "../../src/resolve/report/policy-status.ts";
-import { CART, EAST, makeEndpoint, makeState, WEST, wishes } from "../resolve/builders.ts";
+import type { ClusterId } from "../../../src/model/names.ts";
+import { reportPolicy } from "../../../src/resolve/report/policy-status.ts";
+import { CART, EAST, makeEndpoint, makeState, WEST, wishes } from "../../resolve/builders.ts";
 import { Fixture } from "./resolver-fixture.ts";
 
 type Pods = readonly [ready: number, starting: number];

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseClusterId } from "../../src/model/names.ts";
-import { forecastText } from "../../src/resolve/forecast/forecast-text.ts";
-import type { Loss } from "../../src/resolve/report/losses.ts";
-import { EAST, NORTH, WEST } from "../resolve/builders.ts";
+import { parseClusterId } from "../../../src/model/names.ts";
+import { forecastText } from "../../../src/resolve/forecast/forecast-text.ts";
+import type { Loss } from "../../../src/resolve/report/losses.ts";
+import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
 import { memberOf } from "./resolver-fixture.ts";
 import { ReturningService, SHARED_TIER } from "./return-fixture.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { attachImport } from "../../src/resolve/attach/attach-import.ts";
-import { prioritizeEndpoints } from "../../src/resolve/outputs/endpoint-priorities.ts";
-import { CART, EAST, HTTP, makeState, WEST } from "../resolve/builders.ts";
+import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
+import { prioritizeEndpoints } from "../../../src/resolve/outputs/endpoint-priorities.ts";
+import { CART, EAST, HTTP, makeState, WEST } from "../../resolve/builders.ts";
 import { countInUse, ReturningService, SHARED_TIER, toEndpoints } from "./return-fixture.ts";
 
 const SIX = "rrrrrr";

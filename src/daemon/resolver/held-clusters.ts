@@ -1,8 +1,8 @@
-import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
-import type { ClusterId, ServiceName } from "../model/names.ts";
-import type { StoredFailure } from "../model/recovery.ts";
-import { hasFailed } from "../resolve/selection/cluster-eligibility.ts";
-import { partsOf, routesOf } from "../resolve/traffic/routes.ts";
+import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
+import type { StoredFailure } from "../../model/recovery.ts";
+import { hasFailed } from "../../resolve/selection/cluster-eligibility.ts";
+import { partsOf, routesOf } from "../../resolve/traffic/routes.ts";
 
 /** The causes under which held clusters are stored. Clients outside the clusters have their own holds. */
 const [HELD, HELD_OUTSIDE] = ["held", "heldOutside"] as const;

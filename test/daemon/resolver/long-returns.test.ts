@@ -1,10 +1,10 @@
 /** Scenes that last beyond `hold.returnSeconds`. A pod serves up to 1 unit of load, and loses the rest of what kube-proxy sends it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { FailoverRules } from "../../src/model/failover.ts";
-import { importProblems } from "../../src/problems/service-problems.ts";
-import { explain } from "../../src/resolve/report/explain.ts";
-import { EAST } from "../resolve/builders.ts";
+import type { FailoverRules } from "../../../src/model/failover.ts";
+import { importProblems } from "../../../src/problems/service-problems.ts";
+import { explain } from "../../../src/resolve/report/explain.ts";
+import { EAST } from "../../resolve/builders.ts";
 import { countInUse, ReturningService } from "./return-fixture.ts";
 
 const TICK_SECONDS = 5;

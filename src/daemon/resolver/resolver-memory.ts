@@ -1,17 +1,17 @@
-import { hasPolicy } from "../model/failover.ts";
-import type { ImportedService } from "../model/imported-service.ts";
-import type { ClusterId, ServiceName } from "../model/names.ts";
-import type { ServiceExportState } from "../model/record.ts";
-import type { Recovery, StoredFailure } from "../model/recovery.ts";
-import type { FailoverInput } from "../resolve/resolve.ts";
-import { SizeHistory } from "../resolve/return/size-history.ts";
-import type { ClusterTracker } from "../resolve/selection/cluster-tracker.ts";
-import { FLAP_WINDOW_MS, flapKeyOf, recoveryEndMs } from "../resolve/selection/flap-damping.ts";
-import { PodFailures } from "../resolve/selection/pod-failures.ts";
-import { Rollouts } from "../resolve/table/rollouts.ts";
-import { Table } from "../resolve/table/table.ts";
-import type { Clock } from "../runtime/clock.ts";
-import { SteadyClock } from "../runtime/steady-clock.ts";
+import { hasPolicy } from "../../model/failover.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
+import type { ServiceExportState } from "../../model/record.ts";
+import type { Recovery, StoredFailure } from "../../model/recovery.ts";
+import type { FailoverInput } from "../../resolve/resolve.ts";
+import { SizeHistory } from "../../resolve/return/size-history.ts";
+import type { ClusterTracker } from "../../resolve/selection/cluster-tracker.ts";
+import { FLAP_WINDOW_MS, flapKeyOf, recoveryEndMs } from "../../resolve/selection/flap-damping.ts";
+import { PodFailures } from "../../resolve/selection/pod-failures.ts";
+import { Rollouts } from "../../resolve/table/rollouts.ts";
+import { Table } from "../../resolve/table/table.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import { SteadyClock } from "../../runtime/steady-clock.ts";
 import { HeldClusters } from "./held-clusters.ts";
 
 /** A hold that ends within this time would be over before it is stored and read again. */

@@ -1,14 +1,14 @@
-import { Resolver } from "../../src/daemon/resolver.ts";
-import type { FailoverPolicy } from "../../src/model/failover.ts";
-import type { ImportedService } from "../../src/model/imported-service.ts";
-import type { MemberPolicy, MemberView, Pause, PeerState } from "../../src/model/member.ts";
-import type { ClusterId, ServiceName } from "../../src/model/names.ts";
-import { Translations } from "../../src/model/network/translation.ts";
-import type { PathEvidence } from "../../src/model/path.ts";
-import type { ServiceExportState } from "../../src/model/record.ts";
-import { resolveOutside } from "../../src/resolve/outside.ts";
-import { CART, EAST, makeEndpoint, makeState, WEST } from "../resolve/builders.ts";
-import { VirtualClock } from "../support/virtual-clock.ts";
+import { Resolver } from "../../../src/daemon/resolver/resolver.ts";
+import type { FailoverPolicy } from "../../../src/model/failover.ts";
+import type { ImportedService } from "../../../src/model/imported-service.ts";
+import type { MemberPolicy, MemberView, Pause, PeerState } from "../../../src/model/member.ts";
+import type { ClusterId, ServiceName } from "../../../src/model/names.ts";
+import { Translations } from "../../../src/model/network/translation.ts";
+import type { PathEvidence } from "../../../src/model/path.ts";
+import type { ServiceExportState } from "../../../src/model/record.ts";
+import { resolveOutside } from "../../../src/resolve/outside.ts";
+import { CART, EAST, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
 import { plainSources } from "./resolver-sources.ts";
 
 export const EXPIRE_AFTER_MS = 900_000;

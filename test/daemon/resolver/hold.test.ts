@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DEFAULT_RULES, type FailoverRules } from "../../src/model/failover.ts";
-import type { ClusterId } from "../../src/model/names.ts";
-import { CART, EAST, makeState, WEST, wishes } from "../resolve/builders.ts";
-import { reachOf } from "../resolve/reach.ts";
-import { PROBE } from "../sim/failover/settings.ts";
+import { DEFAULT_RULES, type FailoverRules } from "../../../src/model/failover.ts";
+import type { ClusterId } from "../../../src/model/names.ts";
+import { CART, EAST, makeState, WEST, wishes } from "../../resolve/builders.ts";
+import { reachOf } from "../../resolve/reach.ts";
+import { PROBE } from "../../sim/failover/settings.ts";
 import { Fixture } from "./resolver-fixture.ts";
 import { toEndpoints } from "./return-fixture.ts";
 

@@ -1,10 +1,10 @@
 /** The ordinary days of `sim:failover`, for the clients that its world `quiet` lacks. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EAST } from "../resolve/builders.ts";
-import { Deployment } from "../sim/failover/day/deployment.ts";
-import { changeRandomly } from "../sim/failover/day/quiet-world.ts";
-import { between, seededRandom } from "../sim/world/random.ts";
+import { EAST } from "../../resolve/builders.ts";
+import { Deployment } from "../../sim/failover/day/deployment.ts";
+import { changeRandomly } from "../../sim/failover/day/quiet-world.ts";
+import { between, seededRandom } from "../../sim/world/random.ts";
 import { ReturningService } from "./return-fixture.ts";
 
 const DAYS = 20;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { listChanges } from "../../src/resolve/forecast/forecast.ts";
-import { loadText } from "../../src/resolve/forecast/load.ts";
-import type { Loss } from "../../src/resolve/report/losses.ts";
-import { CART, EAST } from "../resolve/builders.ts";
+import { listChanges } from "../../../src/resolve/forecast/forecast.ts";
+import { loadText } from "../../../src/resolve/forecast/load.ts";
+import type { Loss } from "../../../src/resolve/report/losses.ts";
+import { CART, EAST } from "../../resolve/builders.ts";
 import { ReturningService } from "./return-fixture.ts";
 
 const OF_CLUSTER: Loss = { kind: "cluster", name: EAST, change: "undrain" };

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { PeerState } from "../../src/model/member.ts";
-import { parseServiceName, type ServiceName } from "../../src/model/names.ts";
-import type { PathEvidence } from "../../src/model/path.ts";
-import { OUTSIDE_ANNOTATION } from "../../src/model/well-known-labels.ts";
-import { RECONNECT_MS } from "../../src/resolve/selection/total-outage.ts";
-import { CART, EAST, makeEndpoint, makeState, NORTH, WEST, wishes } from "../resolve/builders.ts";
+import type { PeerState } from "../../../src/model/member.ts";
+import { parseServiceName, type ServiceName } from "../../../src/model/names.ts";
+import type { PathEvidence } from "../../../src/model/path.ts";
+import { OUTSIDE_ANNOTATION } from "../../../src/model/well-known-labels.ts";
+import { RECONNECT_MS } from "../../../src/resolve/selection/total-outage.ts";
+import { CART, EAST, makeEndpoint, makeState, NORTH, WEST, wishes } from "../../resolve/builders.ts";
 import { EXPIRE_AFTER_MS, Fixture } from "./resolver-fixture.ts";
 
 describe("Resolver with a zone for outside clients", () => {

@@ -1,17 +1,17 @@
-import type { HealthCheck } from "../health/health-check.ts";
-import type { Kubernetes } from "../kubernetes/kubernetes.ts";
-import type { FailoverRules } from "../model/failover.ts";
-import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
-import type { ServiceExportState } from "../model/record.ts";
-import type { ResolveInput } from "../resolve/resolve.ts";
-import type { ClusterFacts } from "../resolve/selection/cluster-facts.ts";
-import type { ClusterTracker } from "../resolve/selection/cluster-tracker.ts";
-import { withReachableEndpoints } from "../resolve/selection/cross-network.ts";
-import { withoutDownNodes, withoutPathEvidence } from "../resolve/selection/without-checks.ts";
-import type { Clock } from "../runtime/clock.ts";
-import type { Store } from "../store/store.ts";
-import type { ImportGrants } from "../trust/import-grants.ts";
-import type { TermExchange } from "./pipeline/term-exchange.ts";
+import type { HealthCheck } from "../../health/health-check.ts";
+import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
+import type { FailoverRules } from "../../model/failover.ts";
+import { type ClusterId, namespaceOf, type ServiceName } from "../../model/names.ts";
+import type { ServiceExportState } from "../../model/record.ts";
+import type { ResolveInput } from "../../resolve/resolve.ts";
+import type { ClusterFacts } from "../../resolve/selection/cluster-facts.ts";
+import type { ClusterTracker } from "../../resolve/selection/cluster-tracker.ts";
+import { withReachableEndpoints } from "../../resolve/selection/cross-network.ts";
+import { withoutDownNodes, withoutPathEvidence } from "../../resolve/selection/without-checks.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import type { Store } from "../../store/store.ts";
+import type { ImportGrants } from "../../trust/import-grants.ts";
+import type { TermExchange } from "../pipeline/term-exchange.ts";
 import type { ResolverMemory } from "./resolver-memory.ts";
 
 export interface InputSources {

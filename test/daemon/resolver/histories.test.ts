@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { FailoverRules } from "../../src/model/failover.ts";
-import { EAST, NORTH, WEST } from "../resolve/builders.ts";
-import { Replica } from "./replica-fixture.ts";
+import type { FailoverRules } from "../../../src/model/failover.ts";
+import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
+import { Replica } from "../replica-fixture.ts";
 import { EXPIRE_AFTER_MS, memberOf } from "./resolver-fixture.ts";
 import { SHARED_TIER, xdsPercents } from "./return-fixture.ts";
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Pause } from "../../src/model/member.ts";
-import { pauseForecastText } from "../../src/resolve/forecast/pause-forecast.ts";
-import { CART, EAST, makeEndpoint, makeState, WEST, wishes } from "../resolve/builders.ts";
-import { reachOf } from "../resolve/reach.ts";
-import { PROBE } from "../sim/failover/settings.ts";
+import type { Pause } from "../../../src/model/member.ts";
+import { pauseForecastText } from "../../../src/resolve/forecast/pause-forecast.ts";
+import { CART, EAST, makeEndpoint, makeState, WEST, wishes } from "../../resolve/builders.ts";
+import { reachOf } from "../../resolve/reach.ts";
+import { PROBE } from "../../sim/failover/settings.ts";
 import { Fixture } from "./resolver-fixture.ts";
 import { ReturningService } from "./return-fixture.ts";
 

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
-import { isInContact } from "../model/member.ts";
-import type { ClusterId, ServiceName } from "../model/names.ts";
-import type { FailoverInput, ResolveInput } from "../resolve/resolve.ts";
-import type { ClusterFacts } from "../resolve/selection/cluster-facts.ts";
-import { renew } from "../resolve/table/compact-endpoints.ts";
+import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import { isInContact } from "../../model/member.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
+import type { FailoverInput, ResolveInput } from "../../resolve/resolve.ts";
+import type { ClusterFacts } from "../../resolve/selection/cluster-facts.ts";
+import { renew } from "../../resolve/table/compact-endpoints.ts";
 
 /** Maximum number of services to prepare. Each result needs memory, and other changes wait for the preparation. */
 const MAX_SERVICES = 1_000;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { MemberView, PeerState } from "../../src/model/member.ts";
-import { parseClusterId } from "../../src/model/names.ts";
-import { CART, EAST, NORTH, WEST, wishes } from "../resolve/builders.ts";
+import type { MemberView, PeerState } from "../../../src/model/member.ts";
+import { parseClusterId } from "../../../src/model/names.ts";
+import { CART, EAST, NORTH, WEST, wishes } from "../../resolve/builders.ts";
 import { Fixture, memberOf } from "./resolver-fixture.ts";
 
 describe("Resolver during a suspicion timeout", () => {

@@ -1,7 +1,7 @@
-import type { ServiceName } from "../model/names.ts";
-import type { Clock } from "../runtime/clock.ts";
-import { Timers } from "../runtime/timers.ts";
-import { TokenBucket } from "../runtime/token-bucket.ts";
+import type { ServiceName } from "../../model/names.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import { Timers } from "../../runtime/timers.ts";
+import { TokenBucket } from "../../runtime/token-bucket.ts";
 
 /** Rate limit for a service with at least `LARGE_COUNT` endpoints. It is high enough: kube-proxy syncs only once a second. */
 const RATE = { perSecond: 4, burst: 8 } as const;
