@@ -2,11 +2,11 @@ import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterContext } from "../../src/daemon/context.ts";
 import { pickControlPods } from "../../src/daemon/pipeline/control-pods.ts";
-import { startNodeCheck } from "../../src/daemon/pipeline/node-checks.ts";
+import { startNodeCheck } from "../../src/daemon/start/node-checks.ts";
 import {
   type OpenHealthNetwork,
   openHealthNetwork as openRealNetwork,
-} from "../../src/daemon/pipeline/open-health-network.ts";
+} from "../../src/daemon/start/open-health-network.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import type { Handshake } from "../../src/health/handshake/result.ts";
 import type { NodeCheck } from "../../src/health/own-nodes.ts";

@@ -4,8 +4,8 @@ import { registerHooks } from "node:module";
 
 const INSIDE = import.meta.resolve("./inside-daemon.ts");
 const REPLACED = [
-  ["/daemon/daemon.ts", "./pipeline/open-health-network.ts"],
-  ["/pipeline/sockets.ts", "./node-checks.ts"],
+  ["/daemon/daemon.ts", "./start/open-health-network.ts"],
+  ["/start/sockets.ts", "./node-checks.ts"],
 ] as const;
 
 registerHooks({

@@ -7,7 +7,7 @@ import { type Account, findAccount } from "../kubernetes/client/kubeconfig.ts";
 import { DaemonError } from "../model/errors.ts";
 import type { ClusterId } from "../model/names.ts";
 import { warningsForRules } from "../resolve/report/policy-warnings.ts";
-import { connect, openCredentials } from "./open-cluster.ts";
+import { connect, openCredentials } from "./start/open-cluster.ts";
 
 /**
  * Reads all files that a configuration names, and checks that they can be used.

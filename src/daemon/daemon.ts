@@ -13,14 +13,14 @@ import { listRecordedProblems } from "./facts/recorded-problems.ts";
 import type { Started } from "./facts/started.ts";
 import { HistoryRecorder } from "./history/history-recorder.ts";
 import { startIdleGc } from "./idle-gc.ts";
-import { connect, openCredentials, openKubernetes } from "./open-cluster.ts";
-import { findFirstImportAtMs } from "./open-cluster-dns-checks.ts";
-import { openDns, openOutsideZone } from "./open-dns.ts";
-import { openHttp } from "./open-http.ts";
-import { openHealthNetwork } from "./pipeline/open-health-network.ts";
 import { Pipeline } from "./pipeline/pipeline.ts";
-import { type NameServers, Sockets } from "./pipeline/sockets.ts";
 import { Replica } from "./replica.ts";
+import { connect, openCredentials, openKubernetes } from "./start/open-cluster.ts";
+import { findFirstImportAtMs } from "./start/open-cluster-dns-checks.ts";
+import { openDns, openOutsideZone } from "./start/open-dns.ts";
+import { openHealthNetwork } from "./start/open-health-network.ts";
+import { openHttp } from "./start/open-http.ts";
+import { type NameServers, Sockets } from "./start/sockets.ts";
 import { VERSION } from "./version.ts";
 
 /** This file records each part as soon as it has started. */

@@ -19,6 +19,7 @@ export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
     "sim/failover/half-failures/{takeover,restarts}",
   ],
   "src/daemon/resolver/*.ts": ["daemon/resolver/!(long-returns|quiet-days)"],
+  "src/daemon/start/*.ts": ["daemon/start/*"],
   "src/gossip/membership/*.ts": [
     "gossip/membership/*",
     "gossip/{relays,connections}/*",

@@ -5,11 +5,11 @@ import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { ConfigWatch } from "../config-watch.ts";
 import type { HistoryRecorder } from "../history/history-recorder.ts";
-import type { DnsParts } from "../open-dns.ts";
 import type { OutsideZone } from "../outside-zone.ts";
 import type { Pipeline } from "../pipeline/pipeline.ts";
-import type { Sockets } from "../pipeline/sockets.ts";
 import type { Replica } from "../replica.ts";
+import type { DnsParts } from "../start/open-dns.ts";
+import type { Sockets } from "../start/sockets.ts";
 
 /**
  * The parts that have started so far, so that /status, /metrics and /readyz also work while the daemon waits for the Kubernetes

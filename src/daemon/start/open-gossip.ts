@@ -11,9 +11,9 @@ import { systemRandom } from "../../runtime/random.ts";
 import type { Store } from "../../store/store.ts";
 import { toBindAddress } from "../bind-address.ts";
 import type { ClusterContext } from "../context.ts";
+import type { ClusterIdClaim } from "../pipeline/cluster-id-claim.ts";
+import type { Takeover } from "../pipeline/takeover.ts";
 import { VERSION } from "../version.ts";
-import type { ClusterIdClaim } from "./cluster-id-claim.ts";
-import type { Takeover } from "./takeover.ts";
 
 interface OpenGossipOptions extends ClusterContext {
   readonly store: Store;

@@ -1,20 +1,20 @@
-import { createMetrics } from "../http/metrics/metrics.ts";
-import { serveHttp } from "../http/server.ts";
-import { formatHostPort } from "../model/network/host-port.ts";
-import { forecastOf } from "../resolve/forecast/forecast.ts";
-import { toBindAddress } from "./bind-address.ts";
-import type { DaemonContext } from "./context.ts";
-import { gatherCounters } from "./facts/counter-facts.ts";
-import { findReadinessNotes, findReasonsNotReady } from "./facts/readiness.ts";
-import type { Started } from "./facts/started.ts";
+import { createMetrics } from "../../http/metrics/metrics.ts";
+import { serveHttp } from "../../http/server.ts";
+import { formatHostPort } from "../../model/network/host-port.ts";
+import { forecastOf } from "../../resolve/forecast/forecast.ts";
+import { toBindAddress } from "../bind-address.ts";
+import type { DaemonContext } from "../context.ts";
+import { gatherCounters } from "../facts/counter-facts.ts";
+import { findReadinessNotes, findReasonsNotReady } from "../facts/readiness.ts";
+import type { Started } from "../facts/started.ts";
 import {
   explainService,
   gatherGauges,
   gatherStatus,
   listOwnProblems,
   whyNotImported,
-} from "./facts/status-facts.ts";
-import { ProblemLog } from "./logging/problem-log.ts";
+} from "../facts/status-facts.ts";
+import { ProblemLog } from "../logging/problem-log.ts";
 
 const PROBLEM_CHECK_INTERVAL_MS = 5_000;
 

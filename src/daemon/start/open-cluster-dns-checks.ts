@@ -1,14 +1,14 @@
 import { readFileSync } from "node:fs";
-import type { Config } from "../config/config.ts";
-import { ClusterDnsCheck } from "../dns/cluster-dns-check.ts";
-import { clusterNameServers, PodResolver } from "../dns/pod-resolver.ts";
-import type { DnsServer } from "../dns/server.ts";
-import type { Kubernetes } from "../kubernetes/kubernetes.ts";
-import { keyOf } from "../kubernetes/objects/resources.ts";
-import { type HostPort, parseHostPort } from "../model/network/host-port.ts";
-import { systemClock } from "../runtime/clock.ts";
-import type { DaemonContext } from "./context.ts";
-import { isInCluster } from "./in-cluster.ts";
+import type { Config } from "../../config/config.ts";
+import { ClusterDnsCheck } from "../../dns/cluster-dns-check.ts";
+import { clusterNameServers, PodResolver } from "../../dns/pod-resolver.ts";
+import type { DnsServer } from "../../dns/server.ts";
+import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
+import { keyOf } from "../../kubernetes/objects/resources.ts";
+import { type HostPort, parseHostPort } from "../../model/network/host-port.ts";
+import { systemClock } from "../../runtime/clock.ts";
+import type { DaemonContext } from "../context.ts";
+import { isInCluster } from "../in-cluster.ts";
 
 /** Starts one check for each zone, or none if the daemon cannot resolve as a pod does. */
 export function openClusterDnsChecks(

@@ -1,17 +1,17 @@
 import type { Logger } from "pino";
-import type { Config } from "../config/config.ts";
-import { TlsCredentials } from "../grpc/tls-credentials.ts";
-import { connectKubernetes, type KubeClient } from "../kubernetes/client/client.ts";
+import type { Config } from "../../config/config.ts";
+import { TlsCredentials } from "../../grpc/tls-credentials.ts";
+import { connectKubernetes, type KubeClient } from "../../kubernetes/client/client.ts";
 import {
   CLUSTER_ID_PROPERTY,
   CLUSTERSET_PROPERTY,
-} from "../kubernetes/clusterset-member/cluster-property-controller.ts";
-import { Kubernetes } from "../kubernetes/kubernetes.ts";
-import type { ClusterId } from "../model/names.ts";
-import { systemClock } from "../runtime/clock.ts";
-import { systemRandom } from "../runtime/random.ts";
-import type { DaemonContext } from "./context.ts";
-import type { Replica } from "./replica.ts";
+} from "../../kubernetes/clusterset-member/cluster-property-controller.ts";
+import { Kubernetes } from "../../kubernetes/kubernetes.ts";
+import type { ClusterId } from "../../model/names.ts";
+import { systemClock } from "../../runtime/clock.ts";
+import { systemRandom } from "../../runtime/random.ts";
+import type { DaemonContext } from "../context.ts";
+import type { Replica } from "../replica.ts";
 
 export function connect(config: Config, log: Logger): Promise<KubeClient> {
   const { kubeconfig, context } = config.kubernetes;

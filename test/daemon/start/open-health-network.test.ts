@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Config } from "../../../src/config/config.ts";
-import { whyForbidden } from "../../../src/daemon/pipeline/open-health-network.ts";
+import { whyForbidden } from "../../../src/daemon/start/open-health-network.ts";
 import type { ImportGrants } from "../../../src/trust/import-grants.ts";
 import { WEST } from "../../resolve/builders.ts";
 

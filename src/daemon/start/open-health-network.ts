@@ -14,10 +14,10 @@ import type { ImportGrants } from "../../trust/import-grants.ts";
 import { toBindAddress } from "../bind-address.ts";
 import type { ClusterContext } from "../context.ts";
 import { isInCluster } from "../in-cluster.ts";
-import { pickControlPods, podFamilies } from "./control-pods.ts";
-import type { HealthNetwork } from "./health-checks.ts";
+import { pickControlPods, podFamilies } from "../pipeline/control-pods.ts";
+import type { HealthNetwork } from "../pipeline/health-checks.ts";
+import { guardProbes } from "../pipeline/probe-guard.ts";
 import { isNodeCheckOn } from "./node-checks.ts";
-import { guardProbes } from "./probe-guard.ts";
 
 export interface OpenHealthNetwork extends HealthNetwork {
   /** Undefined if nothing is checked, or if servers would see the handshakes on this system. */

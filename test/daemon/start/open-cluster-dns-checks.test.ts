@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Config } from "../../src/config/config.ts";
-import { findServersToCheck } from "../../src/daemon/open-cluster-dns-checks.ts";
+import type { Config } from "../../../src/config/config.ts";
+import { findServersToCheck } from "../../../src/daemon/start/open-cluster-dns-checks.ts";
 
 const POD = { KUBERNETES_SERVICE_HOST: "10.96.0.1" };
 
