@@ -8,7 +8,7 @@ import type { Shift } from "../../resolve/moves/traffic-shift.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
 import type { Percents } from "../../resolve/traffic/shares.ts";
 import { listText } from "../../text/printable.ts";
-import { isLearned, type ReportedChange, SPILL_DELAY_MS } from "../logging/move-tracker.ts";
+import { isLearned, type ReportedChange, SPILL_DELAY_MS } from "./move-tracker.ts";
 import type { Move, Moves } from "./moves.ts";
 
 /** What the next result of an attached Service is compared with. */
