@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HttpSources } from "../../src/http/server.ts";
-import { serveUi } from "../../src/http/ui-server.ts";
+import { serveUi } from "../../src/http/ui/ui-server.ts";
 import { httpGet } from "../../src/runtime/http-get.ts";
 import { change, documentOf, MARKUP } from "../history/builders.ts";
 import { eventually } from "../support/eventually.ts";

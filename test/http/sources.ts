@@ -1,5 +1,5 @@
-import type { Upstream } from "../../src/http/page/views.ts";
 import { type HttpSources, serveHttp } from "../../src/http/server.ts";
+import type { Upstream } from "../../src/http/ui/views.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
 import { httpGet } from "../../src/runtime/http-get.ts";
 import { CART, EAST, makeEndpoint, makeState, resolve } from "../resolve/builders.ts";

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import type { ErrorLog } from "../../http/listener.ts";
-import type { Upstream } from "../../http/page/views.ts";
-import { serveUi } from "../../http/ui-server.ts";
+import { serveUi } from "../../http/ui/ui-server.ts";
+import type { Upstream } from "../../http/ui/views.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { type Command, defineCommand } from "../common/command.ts";
 import { findSecondPrimaries } from "../common/disagreements.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { buildOverview } from "../../../src/http/page/overview.ts";
-import type { Upstream } from "../../../src/http/page/views.ts";
-import { serveUi } from "../../../src/http/ui-server.ts";
+import { serveUi } from "../../../src/http/ui/ui-server.ts";
+import type { Upstream } from "../../../src/http/ui/views.ts";
 import { encodeReason } from "../../../src/model/drain-reason.ts";
 import { parseClusterId, parseServiceName } from "../../../src/model/names.ts";
 import type { AttachmentReport } from "../../../src/resolve/report/attachment-report.ts";

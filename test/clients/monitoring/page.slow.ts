@@ -1,7 +1,7 @@
 import { after, before, describe, test } from "node:test";
 import type { Page } from "playwright-core";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
-import type { UiServer } from "../../../src/http/ui-server.ts";
+import type { UiServer } from "../../../src/http/ui/ui-server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { click, inspectPage, openPage, startBrowser, untilText } from "./browser.ts";
 import { openShop, type Shop } from "./shop.ts";

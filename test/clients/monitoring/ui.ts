@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import type { UiServer } from "../../../src/http/ui-server.ts";
+import type { UiServer } from "../../../src/http/ui/ui-server.ts";
 
 const COMMAND = fileURLToPath(new URL("../../../src/cli/causeway", import.meta.url));
 

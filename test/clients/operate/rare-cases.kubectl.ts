@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { DEPLOYMENTS } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
 import type { Overview } from "../../../src/http/page/overview.ts";
-import type { View } from "../../../src/http/page/views.ts";
+import type { View } from "../../../src/http/ui/views.ts";
 import { reverseName } from "../../../src/model/network/reverse-zones.ts";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { dig, digInOrder, exportService, unexportService } from "../../daemon/demo-clusters.ts";

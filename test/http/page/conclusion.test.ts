@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { concludeFor } from "../../../src/http/page/conclusion.ts";
+import { concludeFor } from "../../../src/http/ui/conclusion.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
 
 const CLUSTERS = ["east", "north", "west"].map(parseClusterId);

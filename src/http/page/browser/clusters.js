@@ -2,7 +2,7 @@
 /** @import { PathState } from "../../../model/path.ts" */
 /** @import { Level } from "../headline.ts" */
 /** @import { Overview } from "../overview.ts" */
-/** @import { View } from "../views.ts" */
+/** @import { View } from "../../ui/views.ts" */
 import { h } from "preact";
 import { badge, byLevel, Card, durationText, icon, note, numberText, tableHead } from "./elements.js";
 

@@ -1,6 +1,6 @@
 /** @import { Headline } from "../headline.ts" */
 /** @import { Overview } from "../overview.ts" */
-/** @import { View } from "../views.ts" */
+/** @import { View } from "../../ui/views.ts" */
 /** @import { Answer } from "./requests.js" */
 /** @import { Choices, Choose } from "./url-state.js" */
 import { Fragment, h, render } from "preact";

@@ -1,6 +1,6 @@
 /** @import { ProblemGroup } from "../problem-groups.ts" */
 /** @import { PrimaryStep } from "../../../problems/primary-steps.ts" */
-/** @import { View } from "../views.ts" */
+/** @import { View } from "../../ui/views.ts" */
 import { h } from "preact";
 import { badge, Command, note, numberText, shortenTimes } from "./elements.js";
 

@@ -2,9 +2,9 @@
 import { foldProblems } from "../../problems/causes.ts";
 import { listEffects } from "../../problems/incident-text.ts";
 import type { Problem } from "../../problems/problem.ts";
+import type { Overview } from "../page/overview.ts";
+import { groupIncident } from "../page/problem-groups.ts";
 import type { StatusDocument } from "../status/status-text.ts";
-import type { Overview } from "./overview.ts";
-import { groupIncident } from "./problem-groups.ts";
 
 /** @returns the problems `SecondPrimary` of each status, in the same order */
 export type ComparePrimaries = (statuses: readonly StatusDocument[]) => readonly (readonly Problem[])[];

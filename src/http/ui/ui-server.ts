@@ -1,11 +1,11 @@
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { messageOf } from "../model/errors.ts";
-import { isServiceName } from "../model/names.ts";
-import { createListener, type ErrorLog, listen, sendError } from "./listener.ts";
-import { Histories } from "./page/histories.ts";
-import type { ComparePrimaries } from "./page/second-primaries.ts";
-import { type Upstream, Views } from "./page/views.ts";
-import { addPageFiles, PAGE_ROUTE } from "./page-routes.ts";
+import { messageOf } from "../../model/errors.ts";
+import { isServiceName } from "../../model/names.ts";
+import { createListener, type ErrorLog, listen, sendError } from "../listener.ts";
+import { addPageFiles, PAGE_ROUTE } from "../page-routes.ts";
+import { Histories } from "./histories.ts";
+import type { ComparePrimaries } from "./second-primaries.ts";
+import { type Upstream, Views } from "./views.ts";
 
 export interface UiServer extends AsyncDisposable {
   readonly url: string;
