@@ -40,7 +40,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
     "objects",
   ],
   dns: ["workers", "sockets", "respond", "table", "message"],
-  http: ["page", "metrics", "status"],
+  http: ["page", "manual", "metrics", "status"],
   gossip: ["connections", "membership", "relays", "overlay", "logs", "session", "log-sync", "context"],
   resolve: [
     "moves",

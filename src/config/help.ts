@@ -1,4 +1,4 @@
-import { DAEMON_COMMAND } from "../runtime/command-names.ts";
+import { DAEMON_COMMAND } from "./command-names.ts";
 import { NAMED_SETTINGS, type NamedSetting } from "./config.ts";
 
 export function helpText(): string {

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { closeSync, openSync, writeFileSync } from "node:fs";
 import { getCompileCacheDir } from "node:module";
 import { fileURLToPath } from "node:url";
-import { MODULE_EXTENSION } from "../runtime/command-names.ts";
+import { MODULE_EXTENSION } from "../runtime/module-extension.ts";
 
 /**
  * Node.js flags of a daemon, the same as in the command `causeway daemon`: a small young generation, and a heap that grows by

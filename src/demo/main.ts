@@ -1,5 +1,5 @@
+import { DAEMON_COMMAND } from "../config/command-names.ts";
 import { DaemonError } from "../model/errors.ts";
-import { DAEMON_COMMAND } from "../runtime/command-names.ts";
 import { exitOnBrokenPipe } from "./broken-pipe.ts";
 import { compileDaemon, type DaemonExit } from "./daemon-process.ts";
 import { DEMO_HELP, readDemoOptions } from "./options.ts";

@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
+import { CLI_COMMAND, DEMO_COMMAND } from "../config/command-names.ts";
 import { DaemonError } from "../model/errors.ts";
-import { CLI_COMMAND, DEMO_COMMAND } from "../runtime/command-names.ts";
 import { DEFAULT_PORT_BASE, MAX_PORT_BASE, MAX_REPLICAS } from "./clusters.ts";
 
 export interface DemoOptions {

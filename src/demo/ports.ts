@@ -1,7 +1,7 @@
 import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
+import { DEMO_COMMAND } from "../config/command-names.ts";
 import { DaemonError } from "../model/errors.ts";
-import { DEMO_COMMAND } from "../runtime/command-names.ts";
 import { type DemoCluster, portBehind, replicaPorts } from "./clusters.ts";
 
 export const DEMO_HOST = "127.0.0.1";

@@ -1,5 +1,5 @@
 import { dirname, relative } from "node:path";
-import { CLI_COMMAND } from "../runtime/command-names.ts";
+import { CLI_COMMAND } from "../config/command-names.ts";
 import { table } from "../text/safe-text.ts";
 import { shellWord } from "../text/shell-word.ts";
 import type { Demo, RunningCluster } from "./demo.ts";

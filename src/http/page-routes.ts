@@ -1,8 +1,8 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { StatusFacts } from "../problems/facts.ts";
-import { readDocumentPage } from "../runtime/documents.ts";
 import { escapeStrings } from "../text/safe-text.ts";
 import { sendError } from "./listener.ts";
+import { readDocumentPage } from "./manual/documents.ts";
 import type { RequestQueue } from "./request-queue.ts";
 
 // The code in page/ is imported on demand, so that the page costs the daemon nothing until it is requested.

@@ -5,7 +5,7 @@ import type { ImportedService } from "../model/imported-service.ts";
 import type { ServiceName } from "../model/names.ts";
 import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import type { ExplainedTarget, XdsFacts, XdsReport } from "../model/network/xds.ts";
-import { MODULE_EXTENSION } from "../runtime/command-names.ts";
+import { MODULE_EXTENSION } from "../runtime/module-extension.ts";
 import { RequestedTargets, type TargetOptions } from "./requested-targets.ts";
 import type { FromThread, ThreadSettings, ToThread } from "./worker-messages.ts";
 import { XDS_LIMITS, type XdsLimits } from "./xds-limits.ts";

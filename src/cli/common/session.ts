@@ -1,7 +1,7 @@
 import { createInterface } from "node:readline/promises";
+import { CLI_COMMAND } from "../../config/command-names.ts";
 import { messageOf } from "../../model/errors.ts";
 import { namesText } from "../../problems/incident-text.ts";
-import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { Kubectl } from "../kubectl.ts";
 import { formatList } from "../options.ts";

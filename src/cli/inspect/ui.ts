@@ -1,8 +1,8 @@
 import { once } from "node:events";
+import { CLI_COMMAND } from "../../config/command-names.ts";
 import type { ErrorLog } from "../../http/listener.ts";
 import { serveUi } from "../../http/ui/ui-server.ts";
 import type { Upstream } from "../../http/ui/views.ts";
-import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { type Command, defineCommand } from "../common/command.ts";
 import { findSecondPrimaries } from "../common/disagreements.ts";
 import { parsePort } from "../common/flags.ts";

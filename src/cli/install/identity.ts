@@ -1,6 +1,6 @@
 import { LineCounter, parseAllDocuments } from "yaml";
+import { CLI_COMMAND } from "../../config/command-names.ts";
 import { isClusterId } from "../../model/names.ts";
-import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { readFileAtMost } from "../../runtime/read-file.ts";
 import { fingerprints } from "../../setup/ca-fingerprints.ts";
 import { memberOf } from "../../setup/members.ts";

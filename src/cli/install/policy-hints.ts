@@ -2,9 +2,10 @@
  * Recognises the failures that a NetworkPolicy around Causeway's pods can cause. The commands name it only as a possibility, and do
  * not evaluate the policies: a default deny is often a cluster-wide object of the CNI, which they cannot read.
  */
+
+import { CLI_COMMAND } from "../../config/command-names.ts";
 import { API_DOWN_LOG, API_UP_LOG } from "../../kubernetes/client/api-health.ts";
 import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
-import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { NAMESPACE, NETWORK_POLICIES_FILE, readManifests } from "../../setup/deploy-files.ts";
 import { fields, parseJson, text } from "../../text/json.ts";
 import { listText } from "../../text/printable.ts";

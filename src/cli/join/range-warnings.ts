@@ -1,7 +1,7 @@
+import { CLI_COMMAND } from "../../config/command-names.ts";
 import { canonicalRange, familyOfRange } from "../../model/network/ranges.ts";
 import type { TranslatedRange } from "../../model/network/translation.ts";
 import { isOtherNetwork } from "../../resolve/selection/cross-network.ts";
-import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { listText } from "../../text/printable.ts";
 import type { Session } from "../common/session.ts";
 import {

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
+import { CLI_COMMAND } from "../../config/command-names.ts";
 import { isDnsLabel } from "../../model/names.ts";
-import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";

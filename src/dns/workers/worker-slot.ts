@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import type { HostPort } from "../../model/network/host-port.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import { MODULE_EXTENSION } from "../../runtime/command-names.ts";
+import { MODULE_EXTENSION } from "../../runtime/module-extension.ts";
 import { Counters } from "../respond/counters.ts";
 import type { ListenError } from "../sockets/backend.ts";
 import type { UdpSocket } from "../sockets/ffi-socket.ts";

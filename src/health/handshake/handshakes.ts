@@ -4,7 +4,7 @@ import { Worker } from "node:worker_threads";
 import ipaddr from "ipaddr.js";
 import type { HostPort } from "../../model/network/host-port.ts";
 import { systemClock } from "../../runtime/clock.ts";
-import { MODULE_EXTENSION } from "../../runtime/command-names.ts";
+import { MODULE_EXTENSION } from "../../runtime/module-extension.ts";
 import { CompletedHandshakes } from "./completed-handshakes.ts";
 import {
   type Handshake,
