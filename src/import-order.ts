@@ -171,6 +171,10 @@ export default defineConfig({
     ...FOLDERS.flat().flatMap(restrictFolder),
     // A forecast calls the resolver, so this sub-folder is above its parent.
     restrictImports("resolve/forecast/**", forbiddenImports("resolve")),
+    restrictImports("cli/**", [
+      ...forbiddenImports("cli"),
+      { regex: "/embedded-kubernetes/", message: "A command must not depend on the demo's API server." },
+    ]),
     forbidDemo("cli/{install,join}/**", "cli"),
     forbidDemo("controllers/**", "controllers"),
     forbidDemo("node-agent/**", "node-agent"),

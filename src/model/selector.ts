@@ -13,7 +13,22 @@ export function isSelected(labels: Labels, selector: LabelSelector): boolean {
   return selector.every((requirement) => isMet(labels, requirement));
 }
 
-function isMet(labels: Labels, { key, operator, values }: LabelRequirement): boolean {
+/** A metav1.LabelSelector as it stands in an object. */
+export interface SelectorObject {
+  readonly matchLabels?: Labels;
+  readonly matchExpressions?: readonly Expression[];
+}
+
+type Expression = Omit<LabelRequirement, "values"> & { readonly values?: readonly string[] };
+
+/** An empty selector matches everything. */
+export function matchesSelector(labels: Labels = {}, selector: SelectorObject): boolean {
+  const { matchLabels = {}, matchExpressions = [] } = selector;
+  const hasLabels = Object.entries(matchLabels).every(([key, value]) => labels[key] === value);
+  return hasLabels && matchExpressions.every((expression) => isMet(labels, expression));
+}
+
+function isMet(labels: Labels, { key, operator, values = [] }: Expression): boolean {
   const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
   switch (operator) {
     case "In":

@@ -1,6 +1,7 @@
 /** Evaluates the NetworkPolicies of one namespace. A rule that depends on an unknown address or label counts as a match. */
-import { matchesSelector } from "../../embedded-kubernetes/api/selectors.ts";
+
 import { AddressRanges } from "../../model/network/ranges.ts";
+import { matchesSelector } from "../../model/selector.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { fields, items, text } from "../../text/json.ts";
 

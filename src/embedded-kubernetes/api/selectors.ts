@@ -1,10 +1,10 @@
+import { matchesSelector, type SelectorObject } from "../../model/selector.ts";
 import { badRequest } from "./errors.ts";
-import type { LabelSelector, StringMap } from "./kinds/types.ts";
 import type { Json, JsonObject, KubeObject } from "./objects.ts";
 import { isObject } from "./schema/schema.ts";
 import type { Selection } from "./storage.ts";
 
-type Requirement = NonNullable<LabelSelector["matchExpressions"]>[number];
+type Requirement = NonNullable<SelectorObject["matchExpressions"]>[number];
 
 const TERM =
   /^\s*(?:!\s*(?<absent>[\w./-]+)|(?<key>[\w./-]+)\s*(?:(?<op>==?|!=)\s*(?<value>[\w.-]*)|(?<set>in|notin)\s*\((?<list>[^)]*)\))?)\s*(?:,|$)/;
@@ -46,28 +46,8 @@ function requirementOf(groups: Readonly<Record<string, string | undefined>>): Re
   return { key, operator: op === "!=" ? "NotIn" : "In", values: [value] };
 }
 
-/** An empty selector matches everything. */
-export function matchesSelector(labels: StringMap = {}, selector: LabelSelector): boolean {
-  const { matchLabels = {}, matchExpressions = [] } = selector;
-  const hasLabels = Object.entries(matchLabels).every(([key, value]) => labels[key] === value);
-  return hasLabels && matchExpressions.every((requirement) => isMet(requirement, labels[requirement.key]));
-}
-
-function isMet({ operator, values = [] }: Requirement, value: string | undefined): boolean {
-  switch (operator) {
-    case "In":
-      return value !== undefined && values.includes(value);
-    case "NotIn":
-      return value === undefined || !values.includes(value);
-    case "Exists":
-      return value !== undefined;
-    default:
-      return value === undefined;
-  }
-}
-
 /** A LabelSelector object as text: `app=web,tier in (a,b)`. */
-export function labelSelectorText({ matchLabels = {}, matchExpressions = [] }: LabelSelector): string {
+export function labelSelectorText({ matchLabels = {}, matchExpressions = [] }: SelectorObject): string {
   const equal = Object.entries(matchLabels).map(([key, value]) => `${key}=${value}`);
   const sets = matchExpressions.map(({ key, operator, values = [] }) => {
     if (operator === "Exists") return key;

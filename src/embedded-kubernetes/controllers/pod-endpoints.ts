@@ -1,7 +1,7 @@
+import { matchesSelector } from "../../model/selector.ts";
 import type { Pod } from "../api/kinds/pod-types.ts";
 import { NODES, PODS } from "../api/kinds/resources.ts";
 import type { EndpointPort, IpFamilyName, Service, SliceEndpoint } from "../api/kinds/service-types.ts";
-import { matchesSelector } from "../api/selectors.ts";
 import { familyOf } from "../api/validation/addresses.ts";
 import type { Context } from "./context.ts";
 import { ZONE_LABEL } from "./nodes.ts";

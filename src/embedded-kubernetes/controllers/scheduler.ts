@@ -1,7 +1,7 @@
+import { matchesSelector } from "../../model/selector.ts";
 import type { Pod } from "../api/kinds/pod-types.ts";
 import { NODES, PODS } from "../api/kinds/resources.ts";
 import type { Node } from "../api/kinds/types.ts";
-import { matchesSelector } from "../api/selectors.ts";
 import { type Context, controllerOf, keyOf, parseKey, recordEvent } from "./context.ts";
 import { isPodActive } from "./pods.ts";
 

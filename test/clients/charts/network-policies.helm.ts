@@ -3,7 +3,7 @@ import { mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { matchesSelector } from "../../../src/embedded-kubernetes/api/selectors.ts";
+import { matchesSelector } from "../../../src/model/selector.ts";
 import { NETWORK_POLICIES_FILE } from "../../../src/setup/deploy-files.ts";
 import { fields, items } from "../../../src/text/json.ts";
 import { extractRelease, whyNoRelease } from "../../released/source.ts";

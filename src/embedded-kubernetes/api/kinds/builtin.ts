@@ -1,6 +1,6 @@
+import { matchesSelector } from "../../../model/selector.ts";
 import type { KubeObject } from "../objects.ts";
 import { builtinSchema } from "../schema/builtin.ts";
-import { matchesSelector } from "../selectors.ts";
 import type { FieldErrors } from "../validation/field-errors.ts";
 import { isDns1123Label } from "../validation/names.ts";
 import { builtinColumns } from "./columns.ts";

@@ -1,11 +1,12 @@
+import type { SelectorObject } from "../../../model/selector.ts";
 import type { KubeObject } from "../objects.ts";
 import type { PodTemplate } from "./pod-types.ts";
-import type { Condition, LabelSelector } from "./types.ts";
+import type { Condition } from "./types.ts";
 
 interface Workload extends KubeObject {
   readonly spec: {
     readonly replicas?: number;
-    readonly selector: LabelSelector;
+    readonly selector: SelectorObject;
     readonly template: PodTemplate;
   };
 }
