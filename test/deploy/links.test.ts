@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { test } from "node:test";
+import { anchorsOf } from "../support/anchors.ts";
 
 const PROJECT = new URL("../../", import.meta.url);
 const PAGES = [
@@ -13,23 +14,10 @@ const PAGES = [
   "test/cluster/with/README.md",
 ];
 
-/** Anchors that GitHub gives to the headings of a Markdown page. */
-function anchorsOf(page: URL): ReadonlySet<string> {
-  const headings = readFileSync(page, "utf8").matchAll(/^#+ (.+)$/gm);
-  return new Set(
-    Array.from(headings, ([, title = ""]) =>
-      title
-        .toLowerCase()
-        .replaceAll(/[^\p{L}\p{N}_ -]/gu, "")
-        .replaceAll(" ", "-"),
-    ),
-  );
-}
-
 function isBroken(link: string, page: URL): boolean {
   const { hash, href } = new URL(link, page);
   const target = new URL(href.slice(0, href.length - hash.length));
-  return !existsSync(target) || (hash !== "" && !anchorsOf(target).has(hash.slice(1)));
+  return !existsSync(target) || (hash !== "" && !anchorsOf(readFileSync(target, "utf8")).has(hash.slice(1)));
 }
 
 for (const path of PAGES) {
