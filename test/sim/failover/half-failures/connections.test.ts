@@ -195,3 +195,24 @@ test("a spare watch keeps the connection of its check, and failed checks leave n
     () => !served.sockets.values().some(({ remotePort }) => unused.has(remotePort)),
   );
 });
+
+test("a watch that one API server keeps refusing moves to another server", async () => {
+  await using served = new Served();
+  await served.start();
+  const { port } = served.requests.findLast(({ url }) => /endpointslices.*watch=/.test(url))!;
+  for (const socket of served.sockets) if (socket.remotePort === port) socket.destroy();
+  // Only the connections of checks reach the healthy server. The pool keeps its connection to the other one.
+  const isHealthy = (port: number | undefined) =>
+    served.requests.some((each) => each.port === port && each.url.endsWith("/endpointslices?limit=1"));
+  let refusedCount = 0;
+  served.intercept = ({ url, socket }, response) => {
+    if (!/endpointslices.*watch=/.test(url) || isHealthy(socket.remotePort)) return false;
+    refusedCount += 1;
+    response.writeHead(429, { "retry-after": "1" }).end("{}");
+    return true;
+  };
+  await served.advanceUntil("the watch is refused", () => refusedCount > 0);
+  served.scene.setPod("cart", NEW_POD);
+  await served.advanceUntil("the new pod is exported", () => served.scene.podInWest() === NEW_POD);
+  assert.equal(served.count(/endpointslices\?limit=500/), 1);
+});
