@@ -1,4 +1,4 @@
-# Publishes a tag to the registry of the repository's owner. deploy/release/README.md describes the result.
+# Publishes a tag to the registry of the repository's owner. .github/RELEASING.md describes the result.
 name: Release
 
 on:

@@ -33,7 +33,7 @@ export async function runTool(program: string, args: readonly string[], cwd = PR
     return (await running).stdout;
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== "ENOENT") throw cause;
-    throw new Error(`${program} is not installed: see deploy/release/README.md`, { cause });
+    throw new Error(`${program} is not installed: see .github/RELEASING.md`, { cause });
   }
 }
 

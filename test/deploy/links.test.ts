@@ -6,6 +6,7 @@ import { anchorsOf } from "../support/anchors.ts";
 const PROJECT = new URL("../../", import.meta.url);
 const PAGES = [
   "README.md",
+  ".github/RELEASING.md",
   "bench/README.md",
   ...globSync("deploy/**/*.md", { cwd: PROJECT }),
   "proto/README.md",

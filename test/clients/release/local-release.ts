@@ -1,4 +1,4 @@
-/** A release of the working tree in a registry on loopback. It needs the tools of deploy/release/README.md, and Debian's skopeo and umoci. */
+/** A release of the working tree in a registry on loopback. It needs the tools of .github/RELEASING.md, and Debian's skopeo and umoci. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { createHash, hash } from "node:crypto";
