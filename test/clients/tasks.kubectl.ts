@@ -37,10 +37,23 @@ function run(commands: string): Promise<string> {
   return runInShell(folder, kubectl, `${setup}\n${commands}`);
 }
 
-// These sections check their own results with `kubectl wait`, and end by undoing their changes.
+/** Fails over and back with the policy of databases.md, and removes the policy. */
+const FAIL_OVER_AND_BACK = `
+await_all_traffic_in() {
+  kubectl --context north -n shop wait failoverpolicy cart --for=jsonpath="{.status.services[*].clusters[?(@.cluster==\\"$1\\")].sharePercent}"=100
+}
+kubectl --context east -n shop scale deployment cart --replicas=1
+await_all_traffic_in west
+kubectl --context east -n shop scale deployment cart --replicas=2
+await_all_traffic_in east
+for cluster in east west north; do kubectl --context $cluster -n shop delete failoverpolicy cart; done
+`;
+
+// These commands check their own results with `kubectl wait`, and end by undoing their changes.
 test("the policy and the promotion of databases.md have the results that they wait for", async () => {
   const page = readPage("topics/databases");
-  const commands = commandsOf(page, "## Fail over by a policy") + commandsOf(page, "## Promote a primary");
+  const policy = commandsOf(page, "## Fail over by a policy");
+  const commands = policy + FAIL_OVER_AND_BACK + commandsOf(page, "## Promote a primary");
   assert.match(await run(commands), /condition met/);
 });
 
