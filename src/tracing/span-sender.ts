@@ -109,6 +109,7 @@ export class SpanSender implements AsyncDisposable {
     endSpan(span, change);
   }
 
+  /** The link can lead to a span that does not exist, if several versions of a service arrived at once, as after a restart. */
   #sendImport(change: ChangeTrace, exportIds: SpanContext, attributes: Attributes): void {
     const startTime = Date.parse(change.startedAt);
     const links = [{ context: exportIds }];
