@@ -3,6 +3,7 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { ServiceExportState } from "../../model/record.ts";
 import type { Recovery, StoredFailure } from "../../model/recovery.ts";
+import { isDrained } from "../../model/restriction.ts";
 import type { FailoverInput } from "../../resolve/resolve.ts";
 import { SizeHistory } from "../../resolve/return/size-history.ts";
 import type { ClusterTracker } from "../../resolve/selection/cluster-tracker.ts";
@@ -172,8 +173,9 @@ export class ResolverMemory {
  * therefore counts as left. The same applies in maintenance, and while another cluster is the primary.
  */
 function isAwayFrom(imported: ImportedService | undefined, cluster: ClusterId, isPaused: boolean): boolean {
-  const kind = imported?.clusters.find((each) => each.cluster === cluster)?.eligibility?.kind;
-  if (kind === "draining" || kind === "maintenance" || kind === "notPrimary") return isPaused;
+  const eligibility = imported?.clusters.find((each) => each.cluster === cluster)?.eligibility;
+  const kind = eligibility?.kind;
+  if (isDrained(eligibility) || kind === "notPrimary") return isPaused;
   return kind === "unreachable" || kind === "expired" || kind === "recovering";
 }
 

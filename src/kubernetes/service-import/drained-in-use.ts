@@ -1,5 +1,6 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
+import { isDrained } from "../../model/restriction.ts";
 import { partsOf, routesOf } from "../../resolve/traffic/routes.ts";
 import { isRead } from "../endpoint-slice/endpoint-moves.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
@@ -22,7 +23,7 @@ export function findDrainedInUse(
 ): readonly ClusterId[] {
   const { service, clusters } = imported;
   return clusters.flatMap(({ cluster, own, eligibility }) => {
-    if (eligibility?.kind !== "draining" && eligibility?.kind !== "maintenance") return [];
+    if (!isDrained(eligibility)) return [];
     const isLastResort = routesOf(imported)
       .flatMap(partsOf)
       .some((part) => part.cluster === cluster && part.chosen > 0);
