@@ -26,6 +26,20 @@ export class LastingFindings {
     return after.values().reduce((next, dueMs) => (dueMs > nowMs ? Math.min(next, dueMs) : next), Infinity);
   }
 
+  forget(service: ServiceName): void {
+    this.#dueMs.delete(service);
+  }
+
+  /** When the oldest finding of a Service is or was due (monotonic); Infinity without findings. */
+  firstDueMs(service: ServiceName): number {
+    return (
+      this.#dueMs
+        .get(service)
+        ?.values()
+        .reduce((a, b) => Math.min(a, b)) ?? Infinity
+    );
+  }
+
   isDue(service: ServiceName, finding: string): boolean {
     return this.#clock.now() >= (this.#dueMs.get(service)?.get(finding) ?? Infinity);
   }
