@@ -13,6 +13,7 @@ const FORMER_PAGES: Readonly<Record<string, readonly string[]>> = {
   "reference/commands": ["commands"],
   "reference/dns": ["dns", "names"],
   "reference/glossary": ["concepts"],
+  "reference/outages": ["reference/lost-gossip"],
   "reference/problems": ["problems"],
   "reference/regions": ["locality"],
   "reference/rules": ["how-it-decides", "reserve", "shares"],
