@@ -81,7 +81,7 @@ const READINGS: readonly (readonly string[])[] = [
   [guide("services")],
   [guide("failover"), exercise("failover")],
   [guide("incident"), "deploy/runbooks/service-rules.md", exercise("incident")],
-  [guide("maintain"), exercise("replace-a-cluster")],
+  [exercise("replace-a-cluster"), guide("maintain"), exercise("forgotten-client")],
 ];
 
 test("the tutorial names no file of a clone, so that it also works on an installed demo", () => {

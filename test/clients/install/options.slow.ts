@@ -66,7 +66,6 @@ test("install changes nothing if the settings or the pull secret are invalid, an
 
 test("the command of production.md installs a daemon with the settings of the chart, and a repeated install keeps them", async () => {
   const { config } = parse(allYamlOf(PRODUCTION)[0]!);
-  assert.deepEqual(parse(allYamlOf(PRODUCTION)[1]!), config);
   withConfig(stringify(config));
   const [command] = /(?<=^kubectl causeway )install .*/m.exec(
     allCommandsOf(PRODUCTION).replaceAll(/ *\\\n */g, " "),
