@@ -1,5 +1,5 @@
 /** Folds problems under their causes. One failure, such as a dead cluster, has several codes, and needs one repair. */
-import { bySeverity, type ProblemCode, type Severity } from "../model/problems.ts";
+import { bySeverity, PROBLEMS, type ProblemCode, type Severity } from "../model/problems.ts";
 import type { Problem } from "./problem.ts";
 
 /**
@@ -81,6 +81,13 @@ const RULES: readonly Rule[] = [
     scope: "always",
   },
 ];
+
+/** Lists the critical problems that can be folded under a code, also through other consequences. The code then gets their mark. */
+export function listCriticalEffects(code: ProblemCode): readonly ProblemCode[] {
+  const direct = RULES.filter(({ causes }) => causes.includes(code)).flatMap((rule) => rule.consequences);
+  const critical = direct.filter((each) => PROBLEMS[each].severity === "critical");
+  return [...new Set([...critical, ...direct.flatMap(listCriticalEffects)])];
+}
 
 /** The problems of one code that have no known cause, and the problems that follow from them. */
 export interface Incident {

@@ -8,7 +8,7 @@ import { MANUAL_ROUTING } from "../clients/monitoring/routings.ts";
 import { causeway } from "../support/run-command.ts";
 import { ALERTS, MONITORING_MANIFESTS, RULES } from "./alerts.ts";
 import { DASHBOARD_QUERIES, readDashboard } from "./dashboard-queries.ts";
-import { withNextSteps } from "./runbook-steps.ts";
+import { withCriticalCase, withNextSteps } from "./runbook-steps.ts";
 import { RUNBOOKS } from "./runbooks.ts";
 
 /** Labels that Prometheus or a query adds to the daemon's metrics. */
@@ -84,6 +84,12 @@ test("each alert and each critical problem has a runbook of one screen, with fou
 
 test("the runbooks have the next steps of the commands: npm run generate:problems", () => {
   for (const [path, text] of RUNBOOKS) assert.equal(text, withNextSteps(path, text));
+});
+
+test("the runbook of a warning that can get the critical mark begins with that case: npm run generate:problems", () => {
+  for (const [path, text] of RUNBOOKS) assert.equal(text, withCriticalCase(path, text));
+  const [, opening] = RUNBOOKS.get(runbookOf("EndpointsUnreachable"))!.split("\n\n");
+  assert.match(opening!, /`EndpointsUnreachable` with `✗`.*\(FailedEndpointsInUse\.md\)/);
 });
 
 test("the list of runbooks has the waiting time and severity of each alert", () => {

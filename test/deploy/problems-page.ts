@@ -1,5 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { PROBLEMS, type ProblemCode, SEVERITIES, type Severity } from "../../src/model/problems.ts";
+import { listCriticalEffects } from "../../src/problems/causes.ts";
 import { nextStepText } from "../../src/problems/next-step.ts";
 import { PROBLEM_HELP } from "../../src/problems/problem-help.ts";
 import { writeRunbookSteps } from "./runbook-steps.ts";
@@ -20,7 +21,7 @@ const MEANINGS: Readonly<Record<Severity, string>> = {
   critical:
     "## Critical\n\nClients fail now or soon, or a key is in the wrong hands. `status` exits with 2. A code without an alert of its own fires `CausewayProblem`.",
   warning:
-    "## Warning\n\nSomething does not work as intended, but no connection is known to fail because of it. `status` exits with 1. A code without an alert of its own fires [`CausewayWarning`](../../runbooks/problems/CausewayWarning.md).",
+    "## Warning\n\nSomething does not work as intended. While `status` marks the code with `!` and exits with 1, no connection is known to fail because of it. A code without an alert of its own fires [`CausewayWarning`](../../runbooks/problems/CausewayWarning.md).\n\n**Some warnings can cause a critical problem.** `status` then marks the warning with `✗`, exits with 2, and names the [critical code](#critical) after \"As a result\".",
   info: "## Information\n\nThese codes report states that are often intended. They change no exit status, and fire no alert.",
 };
 
@@ -50,7 +51,8 @@ function sectionOf(severity: Severity): string {
 
 function cellsOf(code: ProblemCode): string {
   const [meaning] = PROBLEM_HELP[code];
-  return `| \`${code}\` | ${meaning} |`;
+  const canBeCritical = PROBLEMS[code].severity === "warning" && listCriticalEffects(code).length > 0;
+  return `| \`${code}\` | ${meaning}${canBeCritical ? ". It can be [critical](#warning)" : ""} |`;
 }
 
 function stepOf(code: ProblemCode): string {
