@@ -42,5 +42,6 @@ async function respond(
   }
   const { answeredBy, text } = await client.request(name, Number(port));
   if (answeredBy !== undefined) response.setHeader("answered-by", answeredBy);
+  response.setHeader("without-power", client.listClustersWithoutPower().join());
   response.writeHead(answeredBy === undefined ? 502 : 200, HEADERS).end(`${text}\n`);
 }

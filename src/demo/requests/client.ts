@@ -48,6 +48,10 @@ export class Client {
     return endpoint === undefined ? failure(`${address}:${port} has no endpoints`) : this.#answerOf(endpoint);
   }
 
+  listClustersWithoutPower(): readonly string[] {
+    return this.#all.map(({ id }) => id).filter((id) => !this.#power.isOn(id));
+  }
+
   /** Returns the addresses from the first replica that answers. */
   async #resolve(name: string): Promise<readonly string[]> {
     const queries = [this.#cluster, ...this.#cluster.others].map(({ ports }) => {

@@ -23,9 +23,15 @@ test("the demo's page links to its cluster's status page, and suggests cutting t
 test("the demo's page shows the failure, the failover and the return that its commands cause", async () => {
   await using page = await openClient("north");
   await untilText(page, "[role=status]", "Requests reach east and west");
+  assert.deepEqual(await page.locator(".lane strong").allInnerTexts(), ["east", "west", "failed"]);
   const [cut, restore] = await page.locator("#power code").allInnerTexts();
   execSync(cut!);
-  await untilText(page, "#requests footer", /it went to \S+ in east, which has no power/);
+  await untilText(
+    page,
+    "#requests footer",
+    /^The last failure was .* ago: it went to \S+ in east, which has no power/,
+  );
+  await untilText(page, "#east .outage", "no power");
   await untilText(page, "[role=status]", /Requests reach west$/);
   const [east = 0, west = 0, failed = 0] = await page
     .locator(".lane i:last-child")
@@ -36,12 +42,13 @@ test("the demo's page shows the failure, the failover and the return that its co
   );
   execSync(restore!);
   await untilText(page, "[role=status]", "Requests reach east and west");
+  assert.equal(await page.locator(".outage").count(), 1);
   await inspectPage(page, "demo");
 });
 
 test("the demo's page forgets requests after a minute, and does not count a stopped demo as their failure", async () => {
   await using page = await openClient("north");
-  await untilText(page, "#west span", /^[1-9]/);
+  await untilText(page, "[role=status]", "Requests reach east and west");
   await running.disposeAsync();
   await untilText(page, "[role=status]", "The demo does not answer");
   await page.clock.setSystemTime(Date.now() + 60_000);

@@ -11,6 +11,10 @@ const RECENT_SAMPLES = 8;
 function Page(setup) {
   const { cluster, clusters, name, statusUrl } = setup;
   const minute = useLastMinute(name);
+  // A cluster that does not export the service gets no lane, because an empty lane looks like a failure.
+  const shown = clusters.filter(
+    (each) => minute.responders.has(each) || listOutages(each, minute).length > 0,
+  );
   return h(
     "main",
     null,
@@ -32,9 +36,9 @@ function Page(setup) {
       {
         id: "requests",
         title: "Which cluster answered",
-        aside: h("p", { role: "status" }, headline(minute)),
+        aside: h("p", { role: "status" }, note("Now:"), headline(minute)),
       },
-      [...clusters, undefined].map((each) => lane(each, minute)),
+      [...shown, undefined].map((each) => lane(each, minute)),
       h("div", { class: "axis" }, ["60 s ago", "30 s ago", "now"].map(note)),
       h("footer", null, note(lastFailureText(minute))),
     ),
@@ -60,24 +64,49 @@ function headline({ samples, isDemoGone }) {
 function lastFailureText({ samples, nowMs }) {
   const failure = samples.findLast(({ cluster }) => cluster === undefined);
   if (failure === undefined) return "No request has failed in the last minute.";
-  return `${failure.text} (${durationText(nowMs - failure.atMs)} ago)`;
+  const reason = failure.text.replace("The request failed: ", "");
+  return `The last failure was ${durationText(nowMs - failure.atMs)} ago: ${reason}`;
 }
 
 /**
- * Draws a mark for each request that a cluster has answered, and their number.
+ * Lists the periods in which a cluster had no power.
+ * @param {string} cluster
+ * @param {LastMinute} minute
+ */
+function listOutages(cluster, { samples }) {
+  /** @type {{ fromMs: number, toMs: number }[]} */
+  const outages = [];
+  let wasOff = false;
+  for (const { atMs, withoutPower } of samples) {
+    const isOff = withoutPower.includes(cluster);
+    const current = wasOff ? outages.at(-1) : undefined;
+    if (current !== undefined) current.toMs = atMs;
+    else if (isOff) outages.push({ fromMs: atMs, toMs: atMs });
+    wasOff = isOff;
+  }
+  return outages;
+}
+
+/**
+ * Draws a mark for each request that a cluster has answered, their number, and the periods without power.
  * @param {string | undefined} cluster undefined for the failed requests
  * @param {LastMinute} minute
  */
-function lane(cluster, { samples, nowMs }) {
+function lane(cluster, minute) {
+  const { samples, nowMs } = minute;
   const label = cluster ?? "failed";
   const marks = samples
     .filter((sample) => sample.cluster === cluster)
     .map(({ atMs, text }) => h("i", { title: text, style: { "--age": (nowMs - atMs) / WINDOW_MS } }));
+  const outages = (cluster === undefined ? [] : listOutages(cluster, minute)).map(({ fromMs, toMs }) => {
+    const style = { "--age": (nowMs - toMs) / WINDOW_MS, "--length": (toMs - fromMs) / WINDOW_MS };
+    return h("small", { class: "outage", style }, "no power");
+  });
   return h(
     "div",
     { id: label, class: `lane ${cluster === undefined ? "critical" : "info"}` },
     h("strong", null, label),
-    h("div", { "aria-hidden": true }, marks),
+    h("div", { "aria-hidden": true }, outages, marks),
     h("span", null, marks.length),
   );
 }

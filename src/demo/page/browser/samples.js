@@ -5,9 +5,11 @@ import { useEffect, useState } from "preact/hooks";
  * @property {number} atMs when the outcome arrived
  * @property {string | undefined} cluster the cluster that answered; undefined if the request failed
  * @property {string} text what curl would print
+ * @property {readonly string[]} withoutPower the clusters that had no power at that time
  *
  * @typedef {object} LastMinute
  * @property {readonly Sample[]} samples oldest first
+ * @property {ReadonlySet<string>} responders the clusters that have answered since the page was opened
  * @property {number} nowMs
  * @property {boolean} isDemoGone
  */
@@ -23,7 +25,7 @@ const TIMEOUT_MS = 5_000;
  */
 export function useLastMinute(name) {
   const [minute, setMinute] = useState(
-    /** @type {LastMinute} */ ({ samples: [], nowMs: Date.now(), isDemoGone: false }),
+    /** @type {LastMinute} */ ({ samples: [], responders: new Set(), nowMs: Date.now(), isDemoGone: false }),
   );
   useEffect(() => {
     let isWaiting = false;
@@ -34,8 +36,9 @@ export function useLastMinute(name) {
       const sample = await request(name).catch(() => undefined);
       isWaiting = false;
       const nowMs = Date.now();
-      setMinute(({ samples }) => ({
+      setMinute(({ samples, responders }) => ({
         samples: samples.filter(({ atMs }) => nowMs - atMs < WINDOW_MS).concat(sample ?? []),
+        responders: sample?.cluster === undefined ? responders : new Set(responders).add(sample.cluster),
         nowMs,
         isDemoGone: sample === undefined,
       }));
@@ -53,5 +56,7 @@ export function useLastMinute(name) {
 async function request(name) {
   const response = await fetch(`/${name}`, { signal: AbortSignal.timeout(TIMEOUT_MS) });
   const text = await response.text();
-  return { atMs: Date.now(), cluster: response.headers.get("answered-by") ?? undefined, text };
+  const cluster = response.headers.get("answered-by") ?? undefined;
+  const withoutPower = response.headers.get("without-power")?.split(",") ?? [];
+  return { atMs: Date.now(), cluster, text, withoutPower };
 }
