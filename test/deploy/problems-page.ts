@@ -21,7 +21,7 @@ const MEANINGS: Readonly<Record<Severity, string>> = {
   critical:
     "## Critical\n\nClients fail now or soon, or a key is in the wrong hands. `status` exits with 2. A code without an alert of its own fires `CausewayProblem`.",
   warning:
-    "## Warning\n\nSomething does not work as intended. While `status` marks the code with `!` and exits with 1, no connection is known to fail because of it. A code without an alert of its own fires [`CausewayWarning`](../../runbooks/problems/CausewayWarning.md).\n\n**Some warnings can cause a critical problem.** `status` then marks the warning with `✗`, exits with 2, and names the [critical code](#critical) after \"As a result\".",
+    '## Warning\n\nSomething does not work as intended. While `status` marks the code with `!` and exits with 1, no connection is known to fail because of it. A code without an alert of its own fires [`CausewayWarning`](../../runbooks/problems/CausewayWarning.md).\n\n**Some warnings can cause a critical problem.** `status` then marks the warning with `✗`, exits with 2, and names the [critical code](#critical) after "As a result".',
   info: "## Information\n\nThese codes report states that are often intended. They change no exit status, and fire no alert.",
 };
 

@@ -73,5 +73,8 @@ function listOf(title: string, steps: readonly PrimaryStep[]): string {
 
 export function writeRunbookSteps(): void {
   for (const [path, text] of RUNBOOKS)
-    writeFileSync(new URL(`../../${path}`, import.meta.url), withCriticalCase(path, withNextSteps(path, text)));
+    writeFileSync(
+      new URL(`../../${path}`, import.meta.url),
+      withCriticalCase(path, withNextSteps(path, text)),
+    );
 }

@@ -73,8 +73,9 @@ test("the timeline begins with last night's incident, draws a day to scale, and 
   await untilText(
     page,
     ".headlines li",
-    /Cluster west: unreachable from east.*for 1 min 12 s.*ended 5 h ago/,
+    /Cluster west: unreachable from east.*Ended.*after 1 min 12 s.*ended 5 h ago/,
   );
+  assert.equal(await page.locator(".headlines :is(.critical, .warning)").count(), 0);
   assert.deepEqual(await extentOf(page, "west", "unreachable"), [17, 77]);
   await click(page, "24 hours");
   await page.reload();

@@ -85,21 +85,23 @@ function rangeButtons({ incidents, range: shown }, choose) {
 }
 
 /**
+ * Only an ongoing failure has the colour and the icon of its level, so that a past one does not look current.
  * @param {Timeline["headlines"][number]} summary
  * @param {number} nowMs
  */
 function headline(summary, nowMs) {
   const { lane: name, isCluster, level, label, length, count, toMs, isLasting } = summary;
+  const lengthOfOne = isLasting ? `for ${length}` : `after ${length}`;
   const state = isLasting ? "ongoing" : `ended ${durationText(nowMs - toMs)} ago`;
   return h(
     "li",
-    { class: level },
+    { class: isLasting ? level : "past" },
     h("p", null, h("strong", null, isCluster ? `Cluster ${name}` : name), `: ${label}`),
     h(
       "p",
       { class: "length" },
-      icon(level),
-      count > 1 ? [length, h("small", null, `in all, ${count} times`)] : `for ${length}`,
+      isLasting ? icon(level) : h("small", { class: "ended" }, "Ended"),
+      count > 1 ? [length, h("small", null, `in all, ${count} times`)] : lengthOfOne,
     ),
     note(`${periodText(summary)} · ${state}`),
   );
