@@ -50,6 +50,16 @@ test("every file that deploy/README.md names exists", () => {
   );
 });
 
+test("deploy/README.md links to every page of the manual", () => {
+  const index = readFileSync(new URL("deploy/README.md", PROJECT), "utf8");
+  const pages = globSync("manual/**/*.md", { cwd: new URL("deploy/", PROJECT) });
+  assert.ok(pages.length > 30);
+  assert.deepEqual(
+    pages.filter((page) => !index.includes(`](${page})`)),
+    [],
+  );
+});
+
 test("no page lets npm download the package causeway, which belongs to another project", () => {
   for (const page of PAGES)
     assert.doesNotMatch(
