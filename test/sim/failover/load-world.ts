@@ -9,6 +9,7 @@ import { nodeOf } from "../../health/path-network.ts";
 import { CART, EAST, HTTP, makeState, WEST } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { between, pick, seededRandom } from "../world/random.ts";
+import { CLIENT_FACTS } from "./client-facts.ts";
 import { FailoverCluster } from "./cluster.ts";
 import { type DaemonOptions, SimulatedDaemon } from "./daemon.ts";
 import { memberRecord } from "./gossip.ts";
@@ -55,16 +56,28 @@ interface Plan {
  * @throws Error if the check has made it worse
  */
 export async function compareLosses(seed: string): Promise<void> {
-  const remote = planOf(seededRandom(seed));
-  const canBeLocal = remote.incident !== "deadCluster" && remote.incident !== "longRoundTrip";
-  for (const plan of canBeLocal ? [remote, mirrored(remote)] : [remote]) {
-    const play = async (hasCheck: boolean) => {
-      await using world = new LoadWorld(seed, plan, hasCheck);
-      return await world.play();
-    };
-    const harm = judgeLosses(await play(true), await play(false));
+  for (const plan of plansOf(seed)) {
+    const harm = judgeLosses(await play(seed, plan, true), await play(seed, plan, false));
     if (harm !== undefined) throw new Error(`${seed}: ${harm}\n${JSON.stringify(plan)}`);
   }
+}
+
+/** Plays the incidents of {@link compareLosses} only with the health check. @returns their descriptions */
+export async function playIncidents(seed: string): Promise<readonly string[]> {
+  const plans = plansOf(seed);
+  for (const plan of plans) await play(seed, plan, true);
+  return plans.map((plan) => JSON.stringify(plan));
+}
+
+async function play(seed: string, plan: Plan, hasCheck: boolean): Promise<Losses> {
+  await using world = new LoadWorld(seed, plan, hasCheck);
+  return await world.play();
+}
+
+function plansOf(seed: string): readonly Plan[] {
+  const remote = planOf(seededRandom(seed));
+  const canBeLocal = remote.incident !== "deadCluster" && remote.incident !== "longRoundTrip";
+  return canBeLocal ? [remote, mirrored(remote)] : [remote];
 }
 
 /** The same incident in east, the clients' own cluster. */
@@ -133,6 +146,10 @@ class LoadWorld implements AsyncDisposable {
       random: seededRandom(`${seed} daemon`),
       ...(hasCheck && { network: { ...options, prove } }),
     };
+    CLIENT_FACTS.set(this.#cluster.api, {
+      lossAt: ({ host }) => (this.#isStopped(host) ? 1 : (this.#queues.get(host)?.droppedRatio ?? 0)),
+      describe: () => `${plan.incident} of ${plan.affected.join(" ")}`,
+    });
   }
 
   async play(): Promise<Losses> {
@@ -204,6 +221,10 @@ class LoadWorld implements AsyncDisposable {
     return isDropped ? "timedOut" : undefined;
   }
 
+  #isStopped(pod: string): boolean {
+    return this.#stalled.includes(pod) || this.#isDead(pod);
+  }
+
   async #run(forMs: number): Promise<void> {
     const { west, east, load, backlog } = this.#plan;
     const pods = [...west, ...east];
@@ -216,7 +237,7 @@ class LoadWorld implements AsyncDisposable {
       if (reached.length === 0) this.#losses.lost += opened;
       for (const pod of pods) {
         const arrived = reached.includes(pod) ? opened / reached.length : 0;
-        const isStopped = this.#stalled.includes(pod) || this.#isDead(pod);
+        const isStopped = this.#isStopped(pod);
         const wanted = (this.#queues.get(pod)?.waiting ?? 0) + arrived - (isStopped ? 0 : perStep);
         const dropped = this.#isDead(pod) ? arrived : Math.max(0, wanted - backlog);
         const droppedRatio = isStopped && wanted >= backlog ? 1 : dropped && dropped / arrived;

@@ -12,6 +12,7 @@ import { CRDS } from "../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { between, pick, seededRandom } from "../world/random.ts";
+import { CLIENT_FACTS } from "./client-facts.ts";
 import { FailoverCluster } from "./cluster.ts";
 import { SimulatedDaemon } from "./daemon.ts";
 import { memberRecord, PLACE } from "./gossip.ts";
@@ -51,6 +52,9 @@ export class PathWorld implements AsyncDisposable {
   /** Description of each step, for error messages. */
   readonly steps: string[] = [];
   readonly #random: Random;
+  /** Separate, so that the changes of a seed stay the same when the daemon's code changes. */
+  readonly #daemonRandom: Random;
+  readonly #isJudged: boolean;
   readonly #clock = new VirtualClock();
   readonly #cluster = new FailoverCluster(this.#clock, [{ ...HTTP, targetPort: 8080 }]);
   readonly #outputs = new OutputReader(EAST, this.#cluster.api);
@@ -64,12 +68,14 @@ export class PathWorld implements AsyncDisposable {
   readonly #mayAvoidWorking = new Set<ServiceName>();
   #daemon: SimulatedDaemon | undefined;
 
-  /** @param hasProbe whether the policy of shop/cart has a probe, and programs may hang */
-  constructor(seed: string, hasProbe = false) {
+  /** With `hasProbe`, the policy of shop/cart has a probe, and programs may hang. */
+  constructor(seed: string, { hasProbe = false, isJudged = true } = {}) {
     const random = seededRandom(seed);
     this.#random = random;
+    this.#daemonRandom = seededRandom(`${seed} daemon`);
+    this.#isJudged = isJudged;
     this.#west = new PathNetwork(random);
-    this.#network = new Network(this.#clock, random);
+    this.#network = new Network(this.#clock, seededRandom(`${seed} packets`));
     this.#network.faults.add((address) => this.#west.seenByDaemon(address));
     this.#network.rttMs = pick(random, [0, 0, 40, 200]);
     this.#network.hangs = (address) => this.#west.hangs(address);
@@ -78,6 +84,12 @@ export class PathWorld implements AsyncDisposable {
     this.#oldPolicies = mayRefuseDaemon.flatMap((service) =>
       random() < 0.2 ? this.#policyFor(service) : [],
     );
+    CLIENT_FACTS.set(this.#cluster.api, {
+      lossAt: ({ host }, service) => Number(host.startsWith("10.2.") && !this.#worksAt(service, host)),
+      isPreferred: (address, service) =>
+        service !== CART || this.#policy === undefined || address.startsWith("10.2."),
+      describe: () => `in west: ${this.#west.troubles.map(({ title }) => title).join(", ") || "no trouble"}`,
+    });
   }
 
   async begin(): Promise<void> {
@@ -254,7 +266,7 @@ export class PathWorld implements AsyncDisposable {
       member: memberRecord(EAST),
       client: this.#cluster.client,
       clock: this.#clock,
-      random: this.#random,
+      random: this.#daemonRandom,
       hasIstio: true,
       network: this.#network.options,
     });
@@ -268,6 +280,7 @@ export class PathWorld implements AsyncDisposable {
       for (const service of PATH_SERVICES)
         if (this.#isAmbiguous || this.#mayLeave(service)) this.#mayAvoidWorking.add(service);
       await this.#clock.advance(Math.min(leftMs, STEP_MS));
+      if (!this.#isJudged) continue;
       for (const service of PATH_SERVICES) {
         const reached = this.#cluster.reached(service, HTTP.name);
         assert.notEqual(reached.length, 0, `${service} keeps its last endpoints`);
@@ -296,6 +309,7 @@ export class PathWorld implements AsyncDisposable {
   }
 
   async #judge(): Promise<void> {
+    if (!this.#isJudged) return;
     const outputs = await this.#outputs.read(this.#daemon!);
     const violations = PATH_SERVICES.flatMap((service) => judge(this.#truthOf(service), outputs));
     if (violations.length > 0) throw new JudgeError(violations);
@@ -330,6 +344,10 @@ export class PathWorld implements AsyncDisposable {
 
   #works(service: ServiceName, pod: Endpoint): boolean {
     return this.#west.troublesOf(service, pod).length === 0;
+  }
+
+  #worksAt(service: ServiceName, host: string): boolean {
+    return this.#west.pods.get(service)!.some((pod) => pod.address === host && this.#works(service, pod));
   }
 
   /** What the manual promises about a pod: undefined if it works, and `unnoticed` if its failure is a blind spot. */

@@ -5,6 +5,7 @@ import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
 import { DAY_STEPS, DayWorld } from "./day/day-world.ts";
 import { QUIET_STEPS, QuietWorld } from "./day/quiet-world.ts";
 import { TAKEOVER_STEPS, TakeoverWorld } from "./half-failures/takeover-world.ts";
+import { HARMLESS_STEPS, HarmlessWorld } from "./harmless/harmless-world.ts";
 import { playIsolation } from "./isolation/isolation-world.ts";
 import { SIMULATED_PLANES, type SimulatedPlane } from "./judge/data-planes.ts";
 import { checkLaws } from "./laws/laws.ts";
@@ -19,7 +20,7 @@ import { FailoverWorld } from "./world.ts";
 
 const STEPS = 60;
 /** Each step of a {@link PathWorld} is a whole outage. */
-const PATH_STEPS = 2;
+export const PATH_STEPS = 2;
 const REPORTED_STEPS = 20;
 
 interface World extends AsyncDisposable {
@@ -41,16 +42,17 @@ export const WORLDS = {
     await play(seed, new PathWorld(`paths ${seed}`), PATH_STEPS);
     await play(seed, new OwnWorld(`own pods ${seed}`), OWN_STEPS);
   },
-  probes: (seed) => play(seed, new PathWorld(`probes ${seed}`, true), PATH_STEPS),
+  probes: (seed) => play(seed, new PathWorld(`probes ${seed}`, { hasProbe: true }), PATH_STEPS),
   load: (seed) => compareLosses(`load ${seed}`),
   day: (seed) => play(seed, new DayWorld(`day ${seed}`), DAY_STEPS),
   quiet: (seed) => play(seed, new QuietWorld(`quiet ${seed}`), QUIET_STEPS),
+  harmless: (seed) => play(seed, new HarmlessWorld(`harmless ${seed}`), HARMLESS_STEPS),
   terms: (seed) => play(seed, new TermWorld(`terms ${seed}`), TERM_STEPS),
   takeovers: (seed) => play(seed, new TakeoverWorld(`takeovers ${seed}`), TAKEOVER_STEPS),
   laws: async (seed) => void (await checkLaws(seed)),
   isolation: playIsolation,
   networks: playTwoNetworks,
-} satisfies Record<string, (seed: number, dataPlane: SimulatedPlane) => Promise<void>>;
+} satisfies Record<string, (seed: number, dataPlane: SimulatedPlane) => Promise<unknown>>;
 export type WorldName = keyof typeof WORLDS;
 
 /** @throws Error with the world, the seed and the last steps if a rule is broken */
@@ -86,7 +88,7 @@ function dataPlaneOf(seed: number): SimulatedPlane {
  * The daemon interrupts long work after {@link TURN_BUDGET_MS} of real time, so the order of its writes would depend on the machine's
  * load. With this clock it interrupts at every opportunity if the seed is odd, and otherwise never.
  */
-function replaceRealTime(seed: number): Disposable {
+export function replaceRealTime(seed: number): Disposable {
   const now = Reflect.get(performance, "now");
   let nowMs = performance.now();
   performance.now = () => {
@@ -100,12 +102,14 @@ function replaceRealTime(seed: number): Disposable {
   };
 }
 
-async function play(seed: number, created: World, stepCount: number): Promise<void> {
+/** @returns the descriptions of the steps */
+export async function play(seed: number, created: World, stepCount: number): Promise<readonly string[]> {
   await using world = created;
   try {
     await world.begin();
     for (let step = 0; step < stepCount; step += 1) await world.step();
     await world.end?.();
+    return world.steps;
   } catch (cause) {
     const steps = world.steps.slice(-REPORTED_STEPS).join("\n");
     throw new Error(`seed ${seed}, step ${world.steps.length}: ${messageOf(cause)}\n${steps}`, { cause });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { Result } from "../../../../src/health/handshake/result.ts";
 import type { FailoverRules } from "../../../../src/model/failover.ts";
+import type { ServiceName } from "../../../../src/model/names.ts";
 import type { HostPort } from "../../../../src/model/network/host-port.ts";
 import {
   ATTACH_ANNOTATION,
@@ -58,6 +59,8 @@ export class DayScene implements AsyncDisposable {
   refusesDaemon = false;
   /** Whether a ready pod does not listen at a port yet. */
   isStarting: (address: HostPort) => boolean = () => false;
+  /** Whether the rules are checked. */
+  isJudged = true;
   readonly isChecked: boolean;
   readonly #ports: readonly PodPort[];
   readonly #random: Random;
@@ -136,7 +139,7 @@ export class DayScene implements AsyncDisposable {
       }
       await this.clock.advance(SECOND_MS / 2);
       this.#noteReach();
-      check();
+      if (this.isJudged) check();
     }
   }
 
@@ -209,15 +212,21 @@ export class DayScene implements AsyncDisposable {
     this.primary = to;
   }
 
+  /** Whether a client in east reaches a pod of the service that serves. */
+  serves(address: string, service: ServiceName): boolean {
+    const [site, prefix] = address.startsWith(this.access.prefix)
+      ? [this.west, this.access.prefix]
+      : [this.east, this.east.prefix];
+    const own = address.replace(prefix, site.prefix);
+    return service === BLOG ? site.blog.has(own) : (site.pods.get(own) ?? "unready") !== "unready";
+  }
+
   /** Checks that each connection to the ClusterSet IP reaches a pod of shop/cart that serves. */
   checkNoLoss(): void {
-    const serving = this.sites.flatMap((site) =>
-      [...site.pods].flatMap(([address, state]) => (state === "unready" ? [] : this.#translate(address))),
-    );
     const reached = this.east.cluster.reached(CART, HTTP.name);
     assert.notEqual(reached.length, 0, "clients have an endpoint");
     assert.deepEqual(
-      reached.filter((address) => !serving.includes(address)),
+      reached.filter((address) => !this.serves(address, CART)),
       [],
       "no connection is lost",
     );
@@ -226,13 +235,14 @@ export class DayScene implements AsyncDisposable {
   /** @param more what only the caller knows about a cluster */
   async judge(more?: (site: DaySite) => Partial<Export>): Promise<Outputs> {
     const { truth, outputs } = await this.observe(more);
-    const violations = judge(truth, outputs);
+    const violations = this.isJudged ? judge(truth, outputs) : [];
     if (violations.length > 0) throw new JudgeError(violations);
     return outputs;
   }
 
   /** Must be called while all pods work, and all holds are over. */
   async judgeHistory(): Promise<void> {
+    if (!this.isJudged) return;
     const { clock, east } = this;
     const restartMs = this.#script.actions.findLast(({ kind }) => kind === "restart")!.atMs;
     const problems = (await this.observe()).outputs.problems.map(({ code }) => code);

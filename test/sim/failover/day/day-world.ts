@@ -4,6 +4,7 @@ import { DRAIN_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
 import type { Random } from "../../../../src/runtime/random.ts";
 import { CART, EAST, HTTP, WEST } from "../../../resolve/builders.ts";
 import { between, pick, seededRandom } from "../../world/random.ts";
+import { CLIENT_FACTS } from "../client-facts.ts";
 import { SECOND_MS } from "../scene.ts";
 import { DayScene } from "./day-scene.ts";
 import type { DaySite } from "./day-site.ts";
@@ -28,7 +29,7 @@ export class DayWorld implements AsyncDisposable {
   readonly #preferred: DaySite;
   readonly #standby: DaySite;
 
-  constructor(seed: string) {
+  constructor(seed: string, { isJudged = true } = {}) {
     const random = seededRandom(seed);
     const first = pick(random, [EAST, WEST, WEST]);
     const rules: FailoverRules = {
@@ -43,6 +44,14 @@ export class DayWorld implements AsyncDisposable {
     this.#scene = new DayScene(seededRandom(`${seed} daemon`), rules, isChecked);
     const { east, west } = this.#scene;
     [this.#preferred, this.#standby] = first === EAST ? [east, west] : [west, east];
+    this.#scene.isJudged = isJudged;
+    CLIENT_FACTS.set(east.cluster.api, {
+      lossAt: ({ host }, service) => Number(!this.#scene.serves(host, service)),
+      isPreferred: (address, service) =>
+        service !== CART ||
+        address.startsWith(east.prefix) === ((this.#scene.primary ?? this.#preferred) === east),
+      describe: () => this.steps.at(-1)!,
+    });
     const size = between(random, 2, 6);
     this.#preferred.add(size);
     this.#standby.add(Math.ceil(size * pick(random, [0.5, 1, 1, 2, 10])));
@@ -126,6 +135,7 @@ export class DayWorld implements AsyncDisposable {
       site.set(replaced, undefined);
       await run();
       if (site === scene.west) site.addToBlog(replaced.slice(0, 1));
+      if (!scene.isJudged) continue;
       assert.deepEqual(
         (await warnings()).filter((code) => !before.includes(code)),
         [],
