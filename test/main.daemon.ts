@@ -12,6 +12,7 @@ import { createAuthority } from "../src/certificates/authority.ts";
 import type { buildStatus } from "../src/http/status/status.ts";
 import { parseClusterId } from "../src/model/names.ts";
 import { until } from "./support/until.ts";
+import { createRsaChain, type RsaSignature } from "./trust/rsa-chain.ts";
 
 const MAIN = `${import.meta.dirname}/../src/main.ts`;
 
@@ -183,6 +184,36 @@ describe("main", () => {
     const { status, output, errorText } = await start("--config", file, "--check-config").ended;
     assert.deepEqual({ status, output }, { status: 2, output: "" });
     assert.match(errorText, /^Cannot start:\n {2}- .*which is not trusted.*\n$/);
+  });
+
+  /** Checks the configuration with a leaf below an intermediate CA that an RSA root has signed. */
+  async function checkRsaChain(signature: RsaSignature, pathLength?: number): Promise<Ended> {
+    const { rootPem, chainPem, keyPem } = await createRsaChain(signature, pathLength);
+    const file = await write("rsa.yaml", settings.replaceAll(/\/(ca|tls)\./g, "/rsa-$1."));
+    await Promise.all([
+      write("rsa-ca.crt", rootPem),
+      write("rsa-tls.crt", chainPem),
+      write("rsa-tls.key", keyPem),
+    ]);
+    return start("--config", file, "--check-config").ended;
+  }
+
+  test("--check-config accepts an intermediate CA that an RSA root has signed with PSS", async () => {
+    assert.partialDeepStrictEqual(await checkRsaChain({ name: "RSA-PSS", hash: "SHA-256" }), {
+      status: 0,
+      errorText: "",
+    });
+  });
+
+  for (const name of ["RSA-PSS", "RSASSA-PKCS1-v1_5"] as const)
+    test(`--check-config names a signature with ${name} and SHA-1 as the reason`, async () => {
+      const { errorText } = await checkRsaChain({ name, hash: "SHA-1" });
+      assert.match(errorText, /"CN=intermediate" has an unsupported signature .*: use .* SHA-256/);
+    });
+
+  test("--check-config names a path length that the chain exceeds", async () => {
+    const { errorText } = await checkRsaChain({ name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" }, 0);
+    assert.match(errorText, /"CN=root" allows 0 intermediate CAs below it .* the chain has 1\n$/);
   });
 
   test("--check-config reports an expired certificate", async () => {

@@ -1,6 +1,6 @@
 import { AsnParser } from "@peculiar/asn1-schema";
 import * as x509 from "@peculiar/asn1-x509";
-import { fromBER } from "asn1js";
+import { type AsnType, Constructed, fromBER, ObjectIdentifier } from "asn1js";
 
 /** The extensions of a certificate that decide whether it is accepted (RFC 5280, section 4.2). */
 export interface Extensions {
@@ -15,6 +15,8 @@ export interface Extensions {
   readonly clientAndServer: boolean;
   /** OIDs of critical extensions that this module does not support. */
   readonly unknownCritical: readonly string[];
+  /** The hash of a signature with RSASSA-PSS. Absent for other signatures, and for the default hash, which is SHA-1. */
+  readonly pssHashOid?: string | undefined;
 }
 
 const SUPPORTED = [
@@ -23,6 +25,7 @@ const SUPPORTED = [
   x509.id_ce_basicConstraints,
   x509.id_ce_extKeyUsage,
 ];
+const RSASSA_PSS = "1.2.840.113549.1.1.10";
 const PATH_LENGTH_MAX = 127;
 /**
  * Maximum number of ASN.1 elements in a certificate; a usual one has fewer than 100. Any client can send a certificate, and
@@ -36,7 +39,7 @@ const NODES_MAX_COUNT = 256;
  * @throws Error for an invalid encoding, and for an extension that occurs twice
  */
 export function readExtensions(certificate: Uint8Array): Extensions {
-  const { extensions = [] } = parse(certificate, x509.Certificate).tbsCertificate;
+  const { extensions = [], signature } = parse(certificate, x509.Certificate).tbsCertificate;
   const values = new Map<string, ArrayBuffer>();
   const unknownCritical: string[] = [];
   for (const { extnID, extnValue, critical } of extensions) {
@@ -65,7 +68,18 @@ export function readExtensions(certificate: Uint8Array): Extensions {
       purposes.includes(x509.anyExtendedKeyUsage) ||
       (purposes.includes(x509.id_kp_clientAuth) && purposes.includes(x509.id_kp_serverAuth)),
     unknownCritical,
+    ...(signature.algorithm === RSASSA_PSS && { pssHashOid: pssHashOf(signature) }),
   };
+}
+
+/** The parameters begin with `[0] AlgorithmIdentifier` for the hash (RFC 4055, section 3.1). */
+function pssHashOf({ parameters }: x509.AlgorithmIdentifier): string | undefined {
+  if (!parameters) return undefined;
+  const firstOf = (element: AsnType | undefined) =>
+    element instanceof Constructed ? element.valueBlock.value[0] : undefined;
+  const hash = firstOf(fromBER(parameters, { maxNodes: NODES_MAX_COUNT }).result);
+  const oid = hash?.idBlock.tagNumber === 0 ? firstOf(firstOf(hash)) : undefined;
+  return oid instanceof ObjectIdentifier ? oid.getValue() : undefined;
 }
 
 function constraintsOf(constraints = new x509.BasicConstraints()): Pick<Extensions, "ca" | "pathLength"> {

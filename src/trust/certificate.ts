@@ -21,6 +21,12 @@ const SIGNATURE_ALGORITHMS: ReadonlySet<string> = new Set([
   "1.2.840.113549.1.1.12", // sha384WithRSAEncryption
   "1.2.840.113549.1.1.13", // sha512WithRSAEncryption
 ]);
+/** The hashes that a signature with RSASSA-PSS may use. */
+const PSS_HASHES: ReadonlySet<string> = new Set([
+  "2.16.840.1.101.3.4.2.1", // SHA-256
+  "2.16.840.1.101.3.4.2.2", // SHA-384
+  "2.16.840.1.101.3.4.2.3", // SHA-512
+]);
 const RSA_MIN_BITS = 2048;
 
 /**
@@ -43,12 +49,39 @@ export function parseCertificate(der: Uint8Array): Certificate | string {
 /** @param below number of intermediate CAs between the issuer and the leaf */
 export function isIssuedBy(child: Certificate, issuer: Certificate, below: number): boolean {
   return (
-    issuerProblem(issuer) === undefined &&
-    (issuer.extensions.pathLength ?? below) >= below &&
-    SIGNATURE_ALGORITHMS.has(child.x509.signatureAlgorithmOid ?? "") &&
+    brokenRule(child, issuer, below) === undefined &&
     child.x509.checkIssued(issuer.x509) &&
     isSignedBy(child.x509, issuer.publicKey)
   );
+}
+
+/** Returns why {@link isIssuedBy} is false although this issuer has signed the certificate. Undefined for any other issuer. */
+export function whySignatureRefused(
+  child: Certificate,
+  issuer: Certificate,
+  below: number,
+): string | undefined {
+  const rule = brokenRule(child, issuer, below);
+  const isSigner = () =>
+    child.x509.issuer === issuer.x509.subject && isSignedBy(child.x509, issuer.publicKey);
+  return rule !== undefined && isSigner() ? rule : undefined;
+}
+
+function brokenRule(
+  { x509, extensions }: Certificate,
+  issuer: Certificate,
+  below: number,
+): string | undefined {
+  const ofIssuer = issuerProblem(issuer) ?? pathLengthProblem(issuer, below);
+  if (ofIssuer !== undefined) return `${quote(issuer.x509.subject)} ${ofIssuer}`;
+  const oid = x509.signatureAlgorithmOid ?? "";
+  if (SIGNATURE_ALGORITHMS.has(oid) || PSS_HASHES.has(extensions.pssHashOid ?? "")) return undefined;
+  return `${quote(x509.subject)} has an unsupported signature (${x509.signatureAlgorithm ?? oid}): use Ed25519, or ECDSA or RSA with SHA-256, SHA-384 or SHA-512`;
+}
+
+function pathLengthProblem({ extensions: { pathLength } }: Certificate, below: number): string | undefined {
+  if (pathLength === undefined || pathLength >= below) return undefined;
+  return `allows ${pathLength} intermediate CAs below it (basicConstraints pathLenConstraint), and the chain has ${below}`;
 }
 
 /** @returns why a certificate must not issue others. The text follows the certificate's name in a message */

@@ -9,6 +9,7 @@ import {
   leafProblem,
   parseCertificate,
   quote,
+  whySignatureRefused,
 } from "./certificate.ts";
 import { digestOf, MAX_CHAIN_BYTES, MAX_INTERMEDIATES, type OwnIdentity } from "./identity.ts";
 import { parseCertificates, parsePrivateKey } from "./pem.ts";
@@ -74,8 +75,10 @@ function parseChain(files: OwnFiles): readonly [Certificate, ...Certificate[]] {
 function intermediatesOf(files: OwnFiles, leaf: Certificate, issuers: readonly Certificate[]): Uint8Array[] {
   const intermediates = issuers.filter(({ x509 }) => !x509.checkIssued(x509));
   let child = leaf;
-  for (const issuer of intermediates) {
-    if (!isIssuedBy(child, issuer, intermediates.indexOf(issuer))) {
+  for (const [below, issuer] of intermediates.entries()) {
+    if (!isIssuedBy(child, issuer, below)) {
+      const rule = whySignatureRefused(child, issuer, below);
+      if (rule !== undefined) throw badCertificate(files, `has a chain that cannot be used: ${rule}`);
       const [subject, next] = [quote(child.x509.subject), quote(issuer.x509.subject)];
       throw badCertificate(
         files,
