@@ -23,7 +23,7 @@ test("SidecarsWithoutServiceEntries follows the labels of Namespaces", async () 
     [{}, false],
     [REVISION, true],
     [{ ...REVISION, "istio-injection": "disabled" }, false],
-    [{ ...REVISION, "istio.io/dataplane-mode": "ambient" }, false],
+    [{ ...REVISION, "istio.io/dataplane-mode": "ambient" }, true],
     [{ ...INJECTED, "istio.io/dataplane-mode": "ambient" }, true],
   ] as const)
     assert.equal(await isReported(world, labels), expected, JSON.stringify(labels));
