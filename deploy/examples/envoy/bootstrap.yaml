@@ -18,7 +18,9 @@ static_resources:
       typed_extension_protocol_options:
         envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
           "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
-          explicit_http_config: {http2_protocol_options: {}}
+          explicit_http_config:
+            # Without these pings, Envoy never notices that its replica has lost power, and gets no further changes.
+            http2_protocol_options: {connection_keepalive: {interval: 10s, timeout: 5s}}
     - name: orders
       type: EDS
       eds_cluster_config:

@@ -9,6 +9,9 @@ const DEFAULT_NODE = "grpc-client";
 const HELP = `Prints the xDS configuration of a gRPC client, as the value of its variable GRPC_XDS_BOOTSTRAP_CONFIG. The client can
 then dial xds:///NAME.NAMESPACE.svc.clusterset.local:PORT. The command contacts no cluster.
 
+If the node of a client's replica loses power, the client gets no changes for a little over five minutes. gRPC pings its
+xDS server only at that interval, and its configuration has no setting for it.
+
 Usage: causeway xds-bootstrap [--server HOST:PORT] [--node NAME]
 
   --server HOST:PORT  the daemon's xds.listen (default: Service causeway-xds in --daemon-namespace or ${NAMESPACE})

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, type TestContext, test } from "node:test";
 import type { CaseResult } from "../../../src/cli/verify/cases.ts";
-import type { XdsReport } from "../../../src/model/network/xds.ts";
+import { XDS_PORT, type XdsReport } from "../../../src/model/network/xds.ts";
 import { ORDERS } from "../install/user.ts";
 import { unplug } from "../support/packets.ts";
 import { daemonPids, pauseProcesses } from "../support/pod-processes.ts";
@@ -97,6 +97,17 @@ async function readDaemonStatus(pod: string): Promise<{ readonly xds: XdsReport 
   } finally {
     forward.kill();
   }
+}
+
+/** Drops the packets of a pod's open connection to the xDS server, as a power loss of that replica would. New connections work. */
+async function silenceXdsConnection(pod: string): Promise<AsyncDisposable> {
+  const inPod = (command: string) => east.kubectl.ok(`-n shop exec ${pod} -c app -- ${command}`);
+  const connections = await inPod(`ss -Htn state established dport = :${XDS_PORT}`);
+  const port =
+    /:(\d+)\s+\S+:\d+/.exec(connections)?.[1] ?? assert.fail("Envoy has no connection to the daemon");
+  const rule = `INPUT -p tcp --sport ${XDS_PORT} --dport ${port} -j DROP`;
+  await inPod(`iptables -w -I ${rule}`);
+  return { [Symbol.asyncDispose]: async () => void (await inPod(`iptables -w -D ${rule}`)) };
 }
 
 function assertAllFailed(cases: readonly CaseResult[], cause: RegExp): void {
@@ -231,6 +242,19 @@ test("a plain Envoy follows the weights of the clusters", async (t) => {
     const count = (await curl(plainPodOf("orders"), `${PLAIN_ENVOY}[1-110]`)).match(/west/g)?.length ?? 0;
     assert.ok(count >= 8 && count <= 12, `west got ${count} of 110`);
   });
+});
+
+test("a plain Envoy follows a drain within 30 s after its connection to the daemon has gone silent", async (t) => {
+  const pod = plainPodOf("orders");
+  using requests = new Requests(east, { [pod]: PLAIN_ENVOY_FLOWS });
+  await requests.untilServedBy(west);
+  await using parts = new AsyncDisposableStack();
+  parts.use(await silenceXdsConnection(pod));
+  const sinceMs = Date.now();
+  parts.defer(async () => void (await causeway("undrain west --contexts east,west")));
+  await causeway("drain west --contexts east,west");
+  await expectMove(t, requests, east, sinceMs);
+  assert.ok(Date.now() - sinceMs <= 30_000, `Envoy followed after ${Date.now() - sinceMs} ms`);
 });
 
 // A client cannot tell an unplugged node from one without power.
