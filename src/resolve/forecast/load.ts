@@ -1,8 +1,9 @@
 /** How the load on the pods of a service changes. Causeway sees no requests, so it calculates from pods and shares. */
+import { Counts } from "../../model/counts.ts";
 import type { TierCluster, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
-import { isDraining } from "../../model/record.ts";
-import { countPodsIn } from "../table/compact-endpoints.ts";
+import { type IpFamily, isDraining } from "../../model/record.ts";
+import { addressesOf, countPodsIn } from "../table/compact-endpoints.ts";
 import { partsOf, routesOf } from "../traffic/routes.ts";
 import { sharesOf } from "../traffic/shares.ts";
 
@@ -11,6 +12,8 @@ interface ClusterUse {
   readonly cluster: string;
   readonly pods: number;
   readonly share: number;
+  /** The addresses among these pods that another cluster exports too, such as that of a VM. Absent if there are none. */
+  readonly sharedAddresses?: readonly string[];
 }
 
 /** Where the clients of one cluster send their traffic before and after a change. Names of fields are a public interface. */
@@ -35,10 +38,34 @@ export function listUses(
   routes: readonly TrafficRoute[],
 ): readonly ClusterUse[] {
   const shares = sharesOf(routes);
-  return (imported?.clusters ?? []).flatMap((exporter) => {
+  const exporters = imported?.clusters ?? [];
+  const machines = exporters.map((each) => (exporters.length > 1 ? listMachines(each) : []));
+  const exporterCounts = countEach(machines);
+  return exporters.flatMap((exporter, at) => {
     const share = shares.find(({ cluster }) => cluster === exporter.cluster)?.reachedRatio;
-    return share ? { cluster: exporter.cluster, pods: countServing(exporter), share } : [];
+    if (!share) return [];
+    const sharedAddresses = machines[at]!.filter((address) => exporterCounts.countOf(address) > 1);
+    const use = { cluster: exporter.cluster, pods: countServing(exporter), share };
+    return sharedAddresses.length === 0 ? use : { ...use, sharedAddresses };
   });
+}
+
+/** The addresses of the working endpoints, unless they are load balancers. Only one IP family counts, so that a machine has one address. */
+function listMachines(exporter: ImportedCluster): readonly string[] {
+  if (exporter.backingPods !== undefined) return [];
+  const inFamily = (family: IpFamily) =>
+    addressesOf(
+      exporter,
+      ({ endpoint, failure }) => endpoint.ready && failure === undefined && endpoint.family === family,
+    );
+  const ipv4 = inFamily("IPv4");
+  return [...new Set(ipv4.length > 0 ? ipv4 : inFamily("IPv6"))];
+}
+
+function countEach(lists: Iterable<Iterable<string>>): Counts<string> {
+  const counts = new Counts<string>();
+  for (const list of lists) for (const each of list) counts.count(each, 1);
+  return counts;
 }
 
 /** Failed and terminating pods count only if the cluster has no others. */
@@ -88,17 +115,26 @@ function sumUp(
   sent: readonly number[],
 ): ReadonlyMap<string, Served> {
   const clusters = new Map<string, Served>();
+  const shared = new Map<string, readonly string[]>();
   for (const [at, usage] of usages.entries()) {
-    for (const { cluster, pods, share } of usage[when]) {
+    for (const { cluster, pods, share, sharedAddresses } of usage[when]) {
+      if (sharedAddresses !== undefined) shared.set(cluster, sharedAddresses);
       const sum = clusters.get(cluster) ?? { pods, traffic: 0 };
       clusters.set(cluster, { pods: Math.max(sum.pods, pods), traffic: sum.traffic + share * sent[at]! });
     }
+  }
+  // A machine that serves for two clusters counts as half a pod in each.
+  const clusterCounts = countEach(shared.values());
+  for (const [cluster, addresses] of shared) {
+    const { pods, traffic } = clusters.get(cluster)!;
+    const ofOthers = addresses.reduce((sum, address) => sum + 1 - 1 / clusterCounts.countOf(address), 0);
+    clusters.set(cluster, { pods: pods - ofOthers, traffic });
   }
   return clusters;
 }
 
 function sumPods(clusters: ReadonlyMap<string, Served>): number {
-  return clusters.values().reduce((sum, { pods }) => sum + pods, 0);
+  return Math.round(clusters.values().reduce((sum, { pods }) => sum + pods, 0));
 }
 
 function busiest(clusters: ReadonlyMap<string, Served>): number {

@@ -60,6 +60,37 @@ test("whatif and the page count the clients of all contexts", async () => {
   await inspectPage(page, "load");
 });
 
+test("whatif counts a VM once if two clusters export its address", async () => {
+  const metadata = { name: "pg", namespace: "shop", labels: { "kubernetes.io/service-name": "pg" } };
+  const ports = [{ name: "sql", port: 5432 }];
+  const endpoints = [{ addresses: ["192.0.2.10"], conditions: { ready: true } }];
+  const items = [
+    { apiVersion: "v1", kind: "Service", metadata, spec: { ports } },
+    {
+      apiVersion: "discovery.k8s.io/v1",
+      kind: "EndpointSlice",
+      metadata,
+      addressType: "IPv4",
+      ports,
+      endpoints,
+    },
+    { apiVersion: "multicluster.x-k8s.io/v1beta1", kind: "ServiceExport", metadata },
+  ];
+  const input = JSON.stringify({ apiVersion: "v1", kind: "List", items });
+  const run = (verb: string) =>
+    Promise.all(
+      ["east", "west"].map((context) => kubectl.ok(`--context ${context} ${verb} -f -`, [], { input })),
+    );
+  await run("apply");
+  for (const contexts of ["north", "east,west,north"])
+    await awaitCommand(
+      `whatif east --contexts ${contexts}`,
+      0,
+      /shop\/pg: .* -> west; 1 pod -> 1, the same load on each pod/,
+    );
+  await run("delete");
+});
+
 test("above a factor of 2, drain asks on a terminal, and only warns a script", async () => {
   using terminal = new ShellCommand("src/cli/causeway drain east --context east --request-timeout 100s", {
     hasTerminal: true,
