@@ -17,6 +17,7 @@ export const RELEASES = [
   "0fbacace",
   "ae2a2ca2",
   "1130928e",
+  "51c547d4",
 ] as const;
 export type Release = (typeof RELEASES)[number];
 

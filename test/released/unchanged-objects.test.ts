@@ -16,7 +16,7 @@ import { extractRelease, whyNoRelease } from "./source.ts";
 const skip = whyNoRelease();
 const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-released-`);
 after(() => folder.remove());
-const RELEASES = { "0.9.0": "ae2a2ca2", "0.10.0": "1130928e" } as const;
+const RELEASES = { "0.9.0": "ae2a2ca2", "0.10.0": "1130928e", "0.11.0": "51c547d4" } as const;
 if (!skip)
   for (const [version, commit] of Object.entries(RELEASES)) {
     mkdirSync(`${folder.path}/${version}`);
@@ -111,6 +111,7 @@ const PLATFORMS: Readonly<Record<string, Platform>> = {
 };
 
 for (const [where, platform] of Object.entries(PLATFORMS))
-  test(`an upgrade from 0.10.0 rewrites no Service and no slice ${where}`, { skip }, async (t) => {
-    assert.equal(await countWritesOfUpgrade(t, "0.10.0", platform, addReserve), 0);
-  });
+  for (const version of ["0.10.0", "0.11.0"] as const)
+    test(`an upgrade from ${version} rewrites no Service and no slice ${where}`, { skip }, async (t) => {
+      assert.equal(await countWritesOfUpgrade(t, version, platform, addReserve), 0);
+    });
