@@ -5,6 +5,7 @@ import { MAX_ADDRESSES_PER_NAME } from "../model/limits.ts";
 import { nameOf, namespaceOf, type ServiceName } from "../model/names.ts";
 import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import type { NameLookup } from "../model/network/name-lookup.ts";
+import type { SrvAnswer } from "../resolve/outputs/dns-cap.ts";
 import { type Clock, systemClock } from "../runtime/clock.ts";
 import { type Histogram, HistogramCounter } from "../runtime/histogram.ts";
 import { DNS_LIMITS, MAX_TABLE_BYTES, SLOT_COUNT } from "./dns-limits.ts";
@@ -207,6 +208,10 @@ export class DnsServer implements AsyncDisposable {
 
   lookUp(service: ServiceName, prefix: string): NameLookup {
     return this.#parts.catalog.lookUp(service, prefix);
+  }
+
+  srvAnswersOf(service: ServiceName): readonly SrvAnswer[] {
+    return this.#parts.catalog.srvAnswersOf(service);
   }
 
   omissions(): readonly DnsOmission[] {

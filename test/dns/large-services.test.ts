@@ -5,6 +5,7 @@ import type { FailoverRules } from "../../src/model/failover.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { Endpoint } from "../../src/model/record.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
+import { warningsForOptions } from "../../src/resolve/report/policy-warnings.ts";
 import { trafficOf } from "../../src/resolve/report/traffic.ts";
 import {
   EAST,
@@ -163,4 +164,15 @@ test("the name of a client's zone has all its pods, however many pods and zones 
   const west = pods(2, 50, () => ({ zone: "here" }));
   const dns = InProcess.of([headless(east, west, { failover, nodeZones: ["here"] })]);
   assert.deepEqual(countByCluster(ask(dns, "A", `here.prefer._zone.${NAME}`)), [0, 50]);
+});
+
+test("the warning about a headless name promises all tiers only if the name has room for them", () => {
+  const warningFor = (eastCount: number) => {
+    const imported = headless(pods(1, eastCount), pods(2, 300), { failover: wishes({ rules: EAST_FIRST }) });
+    const hasWest = ask(InProcess.of([imported]), "A").some((address) => address.startsWith("10.2."));
+    const warnings = warningsForOptions(imported.failover!.rules, [imported], [], EAST);
+    return [hasWest, warnings.some(({ message }) => message.includes("all tiers")), warnings.length];
+  };
+  assert.deepEqual(warningFor(700), [true, true, 1]);
+  assert.deepEqual(warningFor(1_500), [false, false, 1]);
 });

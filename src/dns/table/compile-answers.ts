@@ -78,6 +78,14 @@ export function compileReverseName(
   return layOut(key, false, set.answers.length > 0 ? [set] : []);
 }
 
+/** The SRV targets of a name for which its answer has room. */
+export function listFittingTargets({ sets }: NameAnswers, zone: Zone): readonly Target[] {
+  const compiler = new SetCompiler(new Uint8Array(0), zone, 0);
+  return sets
+    .flatMap((set) => (set.kind === "srv" ? compiler.encodeTargets(set).flat() : []))
+    .map(({ target }) => target);
+}
+
 /** @param name relative to the zone; "" is the zone itself */
 export function inZone(name: string, zone: Zone): string {
   return name === "" ? zone.text : `${name}.${zone.text}`;
@@ -143,11 +151,16 @@ class SetCompiler {
       case "srv":
         break;
     }
-    const encoded = set.tiers.map((tier, priority) =>
+    const records = this.#set(TYPE_SRV, this.encodeTargets(set), (each) => each.record);
+    return { ...records, additionals: this.#glue(set.tiers) };
+  }
+
+  /** Leaves out the targets for which the answer has no room. */
+  encodeTargets({ tiers, seed }: Extract<RecordSet, { kind: "srv" }>): Tiers<EncodedTarget> {
+    const encoded = tiers.map((tier, priority) =>
       tier.map((target) => ({ target, priority, record: this.#service(target) })),
     );
-    const records = this.#set(TYPE_SRV, this.#fitIntoMessage(encoded, set.seed), (each) => each.record);
-    return { ...records, additionals: this.#glue(set.tiers) };
+    return this.#fitIntoMessage(encoded, seed);
   }
 
   /** SRV records have the long names of pods, so they can exceed a message below the cap on their number. */

@@ -1,8 +1,10 @@
 /** Which pods of a large headless service fit into its DNS answers. The DNS server and the reports both use this file. */
+
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import { MAX_ADDRESSES_PER_NAME } from "../../model/limits.ts";
-import type { Endpoint } from "../../model/record.ts";
-import { listDnsTargets, portViewsOf } from "./port-views.ts";
+import type { Endpoint, IpFamily } from "../../model/record.ts";
+import { countEndpoints } from "../table/compact-endpoints.ts";
+import { listDnsTargets, portViewsOf, viewOfPort } from "./port-views.ts";
 import { getsTrafficByDns, priorityOf } from "./select-headless.ts";
 import { keepWithinCap } from "./shared-cap.ts";
 
@@ -64,6 +66,17 @@ export function hasDnsCap({ type, isInClusterDns }: ImportedService): boolean {
   return type === "Headless" && !isInClusterDns;
 }
 
+/** Whether the name of a service lacks selected pods, because it has no room for them. */
+export function exceedsDnsCap(imported: ImportedService): boolean {
+  const countListed = (family: IpFamily) =>
+    imported.clusters.reduce(
+      (sum, cluster) =>
+        sum + countEndpoints(cluster, ({ listed, endpoint }) => listed && endpoint.family === family),
+      0,
+    );
+  return hasDnsCap(imported) && Math.max(countListed("IPv4"), countListed("IPv6")) > MAX_ADDRESSES_PER_NAME;
+}
+
 /** The endpoints that the address records of a service's name have. */
 export function listAnswered(imported: ImportedService): readonly DnsCandidate[] {
   return fitIntoName(
@@ -72,16 +85,50 @@ export function listAnswered(imported: ImportedService): readonly DnsCandidate[]
   );
 }
 
+/** The pods that the SRV answer of a port lists. Only the DNS server knows them, because the size of a record depends on its zone. */
+export interface SrvAnswer {
+  readonly port: string;
+  readonly addresses: ReadonlySet<string>;
+}
+
+/** The endpoints that the SRV answer of a port would list if it had room. */
+export function listSrvCandidates(imported: ImportedService, port: string): readonly DnsCandidate[] {
+  return listCandidates(viewOfPort(imported, port)).filter(
+    (each) => isSrvTarget(each) && each.ports.some(({ name }) => name === port),
+  );
+}
+
+/** Finds the endpoints for which the SRV answer of some port has no room. @param imported unpacked */
+export function findOmittedBySrv(
+  imported: ImportedService,
+  answers: readonly SrvAnswer[],
+): ReadonlySet<Endpoint> {
+  return new Set(
+    answers.flatMap(({ port, addresses }) =>
+      listSrvCandidates(imported, port).flatMap(({ endpoint }) =>
+        addresses.has(endpoint.address) ? [] : endpoint,
+      ),
+    ),
+  );
+}
+
 /**
  * Finds the endpoints to which the service's name and its SRV names would send clients if they had room.
  * @param imported unpacked, because the result is compared by reference
  */
-export function findOmittedByDns(imported: ImportedService): ReadonlySet<Endpoint> {
+export function findOmittedByDns(
+  imported: ImportedService,
+  srvAnswers: readonly SrvAnswer[],
+): ReadonlySet<Endpoint> {
   if (!hasDnsCap(imported)) return new Set();
   const omitted = new Set(listDnsTargets(imported).map(({ endpoint }) => endpoint));
+  const hasSrvRecord = ({ address }: Endpoint, name: string) =>
+    name !== "" && (srvAnswers.find(({ port }) => port === name)?.addresses.has(address) ?? true);
   const targets = portViewsOf(imported)
     .flatMap((view) => fitIntoName(view, listCandidates(view).filter(isSrvTarget)))
-    .filter((each) => getsTrafficByDns(each) && each.ports.some(({ name }) => name !== ""));
+    .filter(
+      (each) => getsTrafficByDns(each) && each.ports.some(({ name }) => hasSrvRecord(each.endpoint, name)),
+    );
   for (const { endpoint } of [...listAnswered(imported), ...targets]) omitted.delete(endpoint);
   return omitted;
 }

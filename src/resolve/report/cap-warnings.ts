@@ -2,7 +2,14 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { MAX_ADDRESSES_PER_NAME, MAX_ENDPOINTS_PER_ENTRY } from "../../model/limits.ts";
 import { listText } from "../../text/printable.ts";
-import { fitIntoName, hasDnsCap, listCandidates } from "../outputs/dns-cap.ts";
+import {
+  type DnsCandidate,
+  fitIntoName,
+  hasDnsCap,
+  listCandidates,
+  listSrvCandidates,
+  type SrvAnswer,
+} from "../outputs/dns-cap.ts";
 import { firstPriority } from "../outputs/endpoint-priorities.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
 
@@ -19,16 +26,27 @@ export function dnsCapWarnings(imported: ImportedService): readonly string[] {
   return [...Map.groupBy(listed, ({ endpoint }) => endpoint.family)].flatMap(([family, all]) => {
     if (all.length <= MAX_ADDRESSES_PER_NAME) return [];
     const kept = new Set(fitIntoName(imported, all));
-    const samples = Array.from(
-      Map.groupBy(all, ({ cluster }) => cluster.cluster),
-      ([cluster, some]) => ({
-        cluster,
-        kept: some.filter((each) => kept.has(each)).length,
-        total: some.length,
-      }),
-    );
+    const samples = samplesOf(all, (each) => kept.has(each));
     return `The name has room for ${MAX_ADDRESSES_PER_NAME} ${family} addresses, so it lists ${samplesText(samples)}`;
   });
+}
+
+/** One warning for each port whose SRV answer lacks pods. */
+export function srvCapWarnings(imported: ImportedService, answers: readonly SrvAnswer[]): readonly string[] {
+  return answers.flatMap(({ port, addresses }) => {
+    const samples = samplesOf(listSrvCandidates(imported, port), ({ endpoint }) =>
+      addresses.has(endpoint.address),
+    );
+    if (samples.every(({ kept, total }) => kept === total)) return [];
+    return `The SRV answer of port ${port} has room for 64 KiB and ${MAX_ADDRESSES_PER_NAME} addresses, so it lists ${samplesText(samples)}`;
+  });
+}
+
+function samplesOf(all: readonly DnsCandidate[], isKept: (each: DnsCandidate) => boolean): readonly Sample[] {
+  return Array.from(
+    Map.groupBy(all, ({ cluster }) => cluster.cluster),
+    ([cluster, some]) => ({ cluster, kept: some.filter(isKept).length, total: some.length }),
+  );
 }
 
 /** One warning for each different sample among the ports of a service's ServiceEntries. */

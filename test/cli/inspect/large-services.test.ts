@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import dnsPacket, { type SrvAnswer } from "dns-packet";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { ServiceExportState, ServiceType } from "../../../src/model/record.ts";
@@ -36,6 +37,35 @@ test("explain says what the DNS answers of a large headless service omit", async
   );
   assert.equal(output.match(/left out: the name of the service has no room for it/g)?.length, 500);
   assert.equal(output.match(/chosen: /g)?.length, 1_000);
+});
+
+test("explain marks the pods that an SRV answer omits below the cap on addresses", async () => {
+  const pods = Array.from({ length: 903 }, (_, at) =>
+    makeEndpoint(`10.1.${at >> 7}.${at % 128}`, { hostname: `a-stateful-set-with-a-long-name-${at}` }),
+  );
+  const imported = resolve([makeState(EAST, { type: "Headless" }, pods)]);
+  const dns = InProcess.of([imported]);
+  const question = { name: "_http._tcp.cart.shop.svc.clusterset.local", type: "SRV" } as const;
+  const { answers = [] } = dnsPacket.decode(dns.ask(dnsPacket.encode({ questions: [question] }), "tcp")!);
+  const answered = new Set(answers.map((each) => (each as SrvAnswer).data.target.split(".")[0]));
+  const omitted = pods.filter(({ hostname }) => !answered.has(hostname)).map(({ address }) => address);
+  assert.ok(omitted.length > 100);
+
+  const explained = explain(imported, { srvAnswers: dns.catalog.srvAnswersOf(imported.service) });
+  await using _ = await fakeCluster({
+    leader: { status: () => facts({ imports: [{ imported }] }), explain: () => explained },
+  });
+  const warning = new RegExp(`warning: The SRV answer of port http .* lists ${answered.size} of 903 in east`);
+  const output = await expectCommand("explain shop/cart", 0, warning);
+  const marked = output.match(/10\.1\.\d+\.\d+(?=.*left out of an SRV answer)/g);
+  assert.deepEqual(new Set(marked), new Set(omitted));
+});
+
+test("explain has no warning for an SRV answer that lists all pods", () => {
+  const imported = service("Headless", 300, 300);
+  const srvAnswers = InProcess.of([imported]).catalog.srvAnswersOf(imported.service);
+  assert.equal(srvAnswers.length, 1);
+  assert.deepEqual(explain(imported, { srvAnswers }), explain(imported));
 });
 
 test("explain gives the size of a ServiceEntry's sample, only if the daemon writes one that is cut", () => {
