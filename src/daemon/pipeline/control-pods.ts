@@ -6,7 +6,6 @@ import { byText, isPlatformNamespace } from "../../model/names.ts";
 import { isEndpointAddress } from "../../model/network/address.ts";
 import type { OwnPod } from "../../model/node.ts";
 import type { IpFamily } from "../../model/record.ts";
-import { SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
 
 const MAX_PODS = 8;
 /** Maximum number of slices that are read of the platform, and of the other namespaces. */
@@ -39,9 +38,8 @@ export function pickControlPods(
   const ofTenants = Iterator.from(slices.values()).filter(
     (slice) => !isPlatformNamespace(slice.meta.namespace) && isUsable(slice),
   );
-  const selected = [...ofPlatform.take(MAX_SLICES), ...ofTenants.take(MAX_SLICES)].filter(
-    ({ meta }) => !exports.get(`${meta.namespace}/${meta.labels[SERVICE_NAME_LABEL]}`)?.forbidsHandshakes,
-  );
+  const selected = [...ofPlatform.take(MAX_SLICES), ...ofTenants.take(MAX_SLICES)];
+  const exempt = listExemptAddresses({ exports, sliceIndex });
   const byPlace = new Map<string, OwnPod & { readonly rank: number }>();
   const counts = new Map<string, number>();
   for (const { meta, ports, endpoints } of selected) {
@@ -51,7 +49,8 @@ export function pickControlPods(
       const { address: host, node, ready, family } = endpoint;
       const place = `${meta.namespace} ${node}`;
       if (!ready || node === undefined || byPlace.has(place) || !families.includes(family)) continue;
-      if (!isEndpointAddress(endpoint) || nodes.get(node)?.addresses.includes(host)) continue;
+      if (!isEndpointAddress(endpoint) || exempt.has(host) || nodes.get(node)?.addresses.includes(host))
+        continue;
       const count = counts.get(meta.namespace) ?? 0;
       counts.set(meta.namespace, count + 1);
       byPlace.set(place, {
@@ -63,6 +62,17 @@ export function pickControlPods(
     }
   }
   return [...byPlace.values()].sort((a, b) => a.rank - b.rank).slice(0, MAX_PODS);
+}
+
+/** The pods of exports that forbid handshakes. Other Services can select the same pods, as a derived Service does. */
+function listExemptAddresses({
+  exports,
+  sliceIndex,
+}: Pick<Informers, "exports" | "sliceIndex">): ReadonlySet<string> {
+  const slices = Iterator.from(exports.values())
+    .filter(({ forbidsHandshakes }) => forbidsHandshakes)
+    .flatMap(({ meta }) => sliceIndex.ofService(`${meta.namespace}/${meta.name}`));
+  return new Set(slices.flatMap(({ endpoints }) => endpoints.map(({ address }) => address)));
 }
 
 export function podFamilies(): readonly IpFamily[] {
