@@ -81,15 +81,24 @@ export async function openHealthNetwork(
   };
 }
 
+/** Returns undefined if the settings and the environment allow the health check. */
+export function whyHealthCheckIsOff(
+  config: Config,
+  environment: NodeJS.ProcessEnv = process.env,
+): string | undefined {
+  if (config.checks.path === "off") return "The check is off in this cluster (checks.path)";
+  const hasAddress = isInCluster(config, environment) || config.checks.advertise.length > 0;
+  return hasAddress ? undefined : "This daemon does not run in a pod";
+}
+
 /** @returns why this daemon neither checks paths nor responds to checks; undefined if it does both */
 async function serveChecks(
   context: ClusterContext,
   stack: AsyncDisposableStack,
 ): Promise<string | undefined> {
   const { config, log } = context;
-  if (config.checks.path === "off") return "The check is off in this cluster (checks.path)";
-  if (!isInCluster(config) && config.checks.advertise.length === 0)
-    return "This daemon does not run in a pod";
+  const whyOff = whyHealthCheckIsOff(config);
+  if (whyOff !== undefined) return whyOff;
   const server = await startServer(context);
   if (typeof server === "string") {
     log.warn({ problem: server }, "health check is off");
