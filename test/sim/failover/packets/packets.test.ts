@@ -162,7 +162,7 @@ for (const row of ROWS)
     const isKept = row.howOften.startsWith("At most")
       ? Math.min(...gaps) >= statedMs && meanMs <= 1.5 * statedMs
       : Math.abs(meanMs / statedMs - 1) < 0.1;
-    assert.ok(isKept, `gaps of ${gaps} ms`);
+    assert.ok(isKept, `gaps of ${gaps.join(", ")} ms`);
   });
 
 test("the checks try as many pods and nodes as the manual says", () => {
