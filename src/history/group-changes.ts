@@ -1,9 +1,13 @@
-import { namespaceOf } from "../model/names.ts";
+import { byText, namespaceOf } from "../model/names.ts";
 import { clip } from "../text/printable.ts";
 import {
   byTime,
   type Change,
+  causesKey,
   type Entry,
+  type Facts,
+  factsKey,
+  MAX_FACTS,
   MAX_MESSAGE_LENGTH,
   MAX_NAMES,
   subjectKey,
@@ -14,8 +18,6 @@ import {
 const MAX_CAUSES = { total: 48, ofNamespace: 12 } as const;
 /** A change joins a group only if it follows the group's last change within this time. */
 const TOGETHER_MS = 5_000;
-/** Counts, shares and times, which differ between the services of one outage. Digits in the names of clusters must not match. */
-const DETAILS = /\d+ of \d+|\d+ %|\d{4}-[\d-]+T[\d:.]+Z/g;
 
 interface Group {
   readonly position: number;
@@ -45,11 +47,6 @@ export function groupChanges(changes: readonly Change[]): readonly Entry[] {
   return groups.map(toEntry);
 }
 
-/** The same text for all messages that differ only in their numbers and times. */
-export function withoutDetails(message: string): string {
-  return message.replace(DETAILS, "");
-}
-
 /** @param lastPosition of the group with the previous change of the same subject */
 function canJoin({ position, changes }: Group, change: Change, lastPosition = -1): boolean {
   return position > lastPosition && change.atMs - changes.at(-1)!.atMs <= TOGETHER_MS;
@@ -60,8 +57,9 @@ class Causes {
   readonly #counts = new Map<string, number>();
 
   /** @returns undefined if the batch or the namespace has too many other causes */
-  admit({ message, service }: Change): string | undefined {
-    const cause = withoutDetails(message);
+  admit(change: Change): string | undefined {
+    const { service } = change;
+    const cause = factsKey(change);
     if (service === undefined || this.#admitted.has(cause)) return cause;
     const count = this.#counts.get(namespaceOf(service)) ?? 0;
     if (count >= MAX_CAUSES.ofNamespace || this.#admitted.size >= MAX_CAUSES.total) return undefined;
@@ -73,7 +71,10 @@ class Causes {
 
 function toEntry({ changes, hasSeveralCauses }: Group): Entry {
   const { atMs, kind, code, object, attached, level, message, service } = changes[0]!;
-  const services = changes.flatMap((each) => each.service ?? []).sort();
+  const sorted = changes.toSorted((a, b) => byText(a.service ?? "", b.service ?? ""));
+  const services = sorted.flatMap((each) => each.service ?? []);
+  const listed = sorted.slice(0, MAX_NAMES);
+  const sinceMs = listed.flatMap((each) => each.sinceMs ?? []);
   const namespaces = [...new Set(services.map(namespaceOf))];
   const others = hasSeveralCauses ? "; the others have various causes" : "";
   const note = changes.every((each) => each.message === message) ? "" : ` (for ${service}${others})`;
@@ -86,9 +87,26 @@ function toEntry({ changes, hasSeveralCauses }: Group): Entry {
     attached,
     level,
     message: clip(message, MAX_MESSAGE_LENGTH - note.length - 1) + note,
+    ...toFacts(changes[0]!),
     count: services.length,
     services: services.slice(0, MAX_NAMES),
+    sinceMs: sinceMs.length === listed.length ? sinceMs : undefined,
     namespace: namespaces.length === 1 ? namespaces[0] : undefined,
     unwrittenSinceMs: unwritten.length === changes.length ? Math.min(...unwritten) : undefined,
+  };
+}
+
+/** Leaves out the texts of the causes, which the message has, and faults that equal the causes. */
+function toFacts({ from, to, ports, causes, faults, clusters, expiresMs }: Change): Facts {
+  const toStored = (list: Facts["causes"]): Facts["causes"] =>
+    list?.slice(0, MAX_FACTS).map(({ kind, cluster, port }) => ({ kind, cluster, port }));
+  return {
+    from: from?.slice(0, MAX_FACTS),
+    to: to?.slice(0, MAX_FACTS),
+    ports: ports?.slice(0, MAX_FACTS),
+    causes: toStored(causes),
+    faults: causesKey(faults) === causesKey(causes) ? undefined : toStored(faults),
+    clusters: clusters?.length ? clusters.slice(0, MAX_FACTS) : undefined,
+    expiresMs,
   };
 }

@@ -36,11 +36,12 @@ export function servicesText({ count, services, attached }: Entry, scope = "", m
 }
 
 export function messageText(entry: ReportedEntry): string {
-  const { kind, message, atMs, endMs = atMs, lasting, endUnknown, lastedMs } = entry;
+  const { kind, message, atMs, endMs = atMs, lasting, endUnknown, lastedMs, longestMs } = entry;
   if (kind === "gap") return endMs > atMs ? `${message} for up to ${lengthText(endMs - atMs)}` : message;
   if (lasting) return `${message} (ongoing)`;
   if (endUnknown) return `${message} (ended at an unknown time)`;
-  return lastedMs === undefined ? message : `${message} (after ${lengthText(lastedMs)})`;
+  if (lastedMs === undefined) return message;
+  return `${message} (after ${lengthText(lastedMs)}${longestMs === undefined ? "" : ` to ${lengthText(longestMs)}`})`;
 }
 
 /** For example `42 s`, `3 min 5 s` or `2 h 10 min`. */

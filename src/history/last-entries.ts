@@ -4,6 +4,8 @@ import { beginsState, type Entry, mayOmit, type Subject, topicKey } from "./entr
 /** Follows a history from its oldest entry on, and knows the last entry about each subject. */
 export class LastEntries {
   readonly #byTopic = new Map<string, Map<ServiceName | undefined, Entry>>();
+  /** The last entry of each topic that omits some of its services. */
+  readonly #large = new Map<string, Entry>();
 
   constructor(entries: readonly Entry[] = []) {
     for (const entry of entries) this.add(entry);
@@ -20,6 +22,7 @@ export class LastEntries {
       last.delete(service);
       replaced.add(old);
     }
+    if (entry.count > entry.services.length) this.#large.set(topicKey(entry), entry);
     for (const service of servicesOf(entry)) last.set(service, entry);
     return replaced;
   }
@@ -30,13 +33,24 @@ export class LastEntries {
     return servicesOf(entry).map((service) => last?.get(service));
   }
 
-  /** The states that have begun and not ended. */
-  *open(): Generator<{ readonly subject: Subject; readonly entry: Entry }> {
+  /** The last entry that may concern the services of another entry without listing them. */
+  largeBefore(entry: Entry): Entry | undefined {
+    const large = this.#large.get(topicKey(entry));
+    return large && entry.services.every((each) => mayOmit(large, namespaceOf(each))) ? large : undefined;
+  }
+
+  /** Each subject with its last entry. */
+  *all(): Generator<{ readonly subject: Subject; readonly entry: Entry }> {
     for (const last of this.#byTopic.values())
       for (const [service, entry] of last) {
         const { kind, code, object, attached } = entry;
-        if (beginsState(entry)) yield { subject: { kind, code, object, attached, service }, entry };
+        yield { subject: { kind, code, object, attached, service }, entry };
       }
+  }
+
+  /** The states that have begun and not ended. */
+  open(): IteratorObject<{ readonly subject: Subject; readonly entry: Entry }> {
+    return this.all().filter(({ entry }) => beginsState(entry));
   }
 }
 

@@ -10,6 +10,7 @@ import {
   topicKey,
 } from "./entry.ts";
 import { LastEntries } from "./last-entries.ts";
+import { SAME_CHANGE_MS } from "./merge.ts";
 import { markUnwrittenMoves } from "./unwritten-moves.ts";
 
 export interface HistoryQuery {
@@ -60,8 +61,9 @@ function narrow(entry: Entry, scope: string | undefined): Entry | undefined {
   const mayHaveMore = isServiceName(scope)
     ? services.length === 0 && mayOmit(entry, namespaceOf(scope))
     : mayOmit(entry, scope);
-  if (mayHaveMore) return { ...entry, services };
-  return services.length === 0 ? undefined : { ...entry, services, count: services.length };
+  const sinceMs = entry.sinceMs?.filter((_, at) => services.includes(entry.services[at]!));
+  if (mayHaveMore) return { ...entry, services, sinceMs };
+  return services.length === 0 ? undefined : { ...entry, services, sinceMs, count: services.length };
 }
 
 function overlaps(name: string, scope = "*"): boolean {
@@ -73,19 +75,26 @@ function addDurations(history: History, current: readonly Subject[]): readonly R
   const { entries } = history;
   const last = new LastEntries();
   const ends = new Map<Entry, Entry>();
-  /** For an entry that continues or ends a state: when the first entry began that state. */
-  const startsMs = new Map<Entry, number>();
+  /** For an entry that continues or ends a state: when that state began, for each of its subjects. */
+  const startsMs = new Map<Entry, readonly (number | undefined)[]>();
   for (const entry of entries) {
-    const ended = [...last.add(entry)].filter(beginsState);
-    for (const each of ended) ends.set(each, entry);
-    if (ended.length > 0)
-      startsMs.set(entry, Math.max(...ended.map((each) => startsMs.get(each) ?? each.atMs)));
+    const starts = last.before(entry).map((before, at) => {
+      if (before === undefined || !beginsState(before)) return entry.sinceMs?.[at];
+      const place = entry.count === 0 ? 0 : before.services.indexOf(entry.services[at]!);
+      // The entries that began the state may have been dropped, or may not list the service.
+      return Math.min(startsMs.get(before)?.[place] ?? before.atMs, entry.sinceMs?.[at] ?? Infinity);
+    });
+    startsMs.set(entry, starts);
+    for (const each of last.add(entry)) if (beginsState(each)) ends.set(each, entry);
   }
   const lasting = findLasting(history, last, current);
   return entries.map((entry): ReportedEntry => {
     if (lasting.has(entry)) return { ...entry, lasting: true };
-    const startMs = entry.level === "ok" ? startsMs.get(entry) : undefined;
-    if (startMs !== undefined) return { ...entry, lastedMs: entry.atMs - startMs };
+    const starts = entry.level === "ok" ? startsMs.get(entry)!.filter((each) => each !== undefined) : [];
+    if (starts.length > 0) {
+      const [lastedMs, longestMs] = [entry.atMs - Math.max(...starts), entry.atMs - Math.min(...starts)];
+      return { ...entry, lastedMs, ...(longestMs - lastedMs > SAME_CHANGE_MS && { longestMs }) };
+    }
     const end = ends.get(entry);
     return {
       ...entry,

@@ -1,5 +1,4 @@
-import { byTime, type ReportedEntry, topicKey } from "./entry.ts";
-import { withoutDetails } from "./group-changes.ts";
+import { byTime, factsKey, type ReportedEntry, topicKey } from "./entry.ts";
 import { SAME_CHANGE_MS } from "./merge.ts";
 import type { HistoryDocument } from "./report.ts";
 
@@ -7,6 +6,7 @@ import type { HistoryDocument } from "./report.ts";
 export interface Row extends ReportedEntry {
   readonly seenIn: string[];
   lastedMs?: number | undefined;
+  longestMs?: number | undefined;
   endMs?: number | undefined;
 }
 
@@ -30,6 +30,7 @@ export function combineHistories(histories: readonly HistoryDocument[]): readonl
     } else {
       same.seenIn.push(cluster);
       same.lastedMs &&= Math.max(same.lastedMs, next.lastedMs ?? 0);
+      same.longestMs &&= Math.max(same.longestMs, next.longestMs ?? 0);
       same.endMs &&= Math.max(same.endMs, next.endMs ?? 0);
     }
   }
@@ -39,7 +40,9 @@ export function combineHistories(histories: readonly HistoryDocument[]): readonl
 
 function isSame(a: Row, b: Row): boolean {
   const hasSameEnd = a.lasting === b.lasting && (a.kind !== "gap" || isClose(a.endMs ?? 0, b.endMs ?? 0));
-  return a.level === b.level && hasSameEnd && withoutDetails(a.message) === withoutDetails(b.message);
+  // The sentence of a move names the tiers of the cluster that recorded it, so equal facts are not enough there.
+  const isSameChange = a.message === b.message || (a.to === undefined && factsKey(a) === factsKey(b));
+  return a.level === b.level && hasSameEnd && isSameChange;
 }
 
 function isClose(aMs: number, bMs: number): boolean {

@@ -1,9 +1,9 @@
 import { namespaceOf, type ServiceName } from "../model/names.ts";
 import type { ProblemCode } from "../model/problems.ts";
+import { MOVED } from "../resolve/moves/causes.ts";
 import { listText } from "../text/printable.ts";
 import { beginsState, type Entry, mayOmit, type ReportedEntry } from "./entry.ts";
-
-const MOVED = "Traffic moved";
+import { isOldMove } from "./old-sentences.ts";
 
 /** The problems that keep a move from the EndpointSlices, and how long after the move each can be detected. */
 const DETECTION_MS: ReadonlyMap<string | undefined, number> = new Map<ProblemCode, number>([
@@ -34,8 +34,8 @@ export function markUnwrittenMoves(entries: readonly ReportedEntry[]): readonly 
   });
 }
 
-function isMove({ kind, message }: Entry): boolean {
-  return kind === "move" && message.startsWith(MOVED);
+function isMove(entry: Entry): boolean {
+  return entry.to !== undefined || isOldMove(entry);
 }
 
 /** An entry that only names a new cause ends the entry of a move, but the move still has to be written. */
@@ -58,7 +58,7 @@ function correctMessage(move: Entry, failures: readonly Entry[]): string | undef
   }
   const affected = move.services.filter((each) => certain.some((failure) => affects(failure, move, each)));
   return affected.length === move.services.length
-    ? `${move.message.replace(MOVED, "Traffic should have moved")}. Writes to Kubernetes failed (${codesText(certain)})`
+    ? `Traffic should have moved${move.message.slice(MOVED.length)}. Writes to Kubernetes failed (${codesText(certain)})`
     : `${move.message}. Writes to Kubernetes failed for ${listText(affected)} (${codesText(certain)})`;
 }
 

@@ -18,7 +18,9 @@ export function change(
     level === "ok"
       ? "Traffic moved from east to west: west has recovered"
       : `Traffic moved from west to east: ${cause}`;
-  return { kind: "move", service: parseServiceName(service), atMs, level, message };
+  const [from, to] = level === "ok" ? [["east"], ["west"]] : [["west"], ["east"]];
+  const causes = [{ kind: level === "ok" ? "podsReady" : "podsFailed", cluster: /^\w+/.exec(cause)?.[0] }];
+  return { kind: "move", service: parseServiceName(service), atMs, level, message, from, to, causes };
 }
 
 export function record(changes: readonly Change[], history = EMPTY): History {

@@ -50,7 +50,7 @@ for (const [decision, decide, cause] of [
     const lines = (await east.lines()).filter((line) => /Traffic|failover/.test(line));
     assert.equal(lines.length, 2, lines.join("\n"));
     assert.match(lines[0]!, /^! .*: west has no endpoints$/);
-    assert.equal(lines[1]!.replace(/ \(after 2\d s\)$/, ""), `✓ shop/cart: The failover is over: ${cause}`);
+    assert.equal(lines[1], `- shop/cart: The failover is no longer reported: ${cause}`);
   });
 
 test("a failover that a policy holds back ends with the hold, and names it", async () => {
@@ -61,10 +61,7 @@ test("a failover that a policy holds back ends with the hold, and names it", asy
   await east.pass(20);
   east.setWest({ verdict: "connected" });
   await east.pass(20);
-  assert.match(
-    (await east.lines()).at(-1)!,
-    /^✓ .*: west has recovered, and its hold has ended \(after 25 s\)$/,
-  );
+  assert.match((await east.lines()).at(-1)!, /^✓ .*: the hold of west has ended \(after 25 s\)$/);
 });
 
 test("a pause that returns traffic is its cause, and nothing has recovered", async () => {
@@ -81,7 +78,7 @@ test("a pause that returns traffic is its cause, and nothing has recovered", asy
     (await east.lines()).filter((line) => line.includes("Traffic")),
     [
       `! shop/cart: Traffic moved from east, west to east: ${down}`,
-      "✓ shop/cart: Traffic moved from east to east, west: the checks are paused (after 20 s)",
+      "- shop/cart: Traffic moved from east to east, west: the checks are paused",
       `! shop/cart: Traffic moved from east, west to east: the pause has ended; ${down} (ongoing)`,
     ],
   );
@@ -380,5 +377,8 @@ test("a shortage that an attached Service learns of after the loss of its pods h
   await east.pass(60);
   east.cluster.setPods(CART, [makeEndpoint("10.1.0.1")]);
   await east.pass(60);
-  assert.match((await east.lines()).at(-1)!, /from east to east, west: east has too few ready endpoints/);
+  assert.match(
+    (await east.lines()).at(-1)!,
+    /from own cluster to .*west.*: east has too few ready endpoints/,
+  );
 });

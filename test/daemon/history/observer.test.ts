@@ -112,11 +112,17 @@ test("the move of an attached Service has a cause, and its return is no failure"
   await east.pass(20);
   const lines = (await east.lines()).filter((line) => line.includes("Service shop/cart"));
   assert.equal(lines.length, 2, lines.join("\n"));
-  assert.match(lines[0]!, /^! Service shop\/cart: Traffic moved from east to west: east .*has no endpoints$/);
-  assert.match(lines[1]!, /^✓ Service shop\/cart: Traffic moved from west to east: .*\(after 2\d s\)$/);
+  assert.match(
+    lines[0]!,
+    /^! Service shop\/cart: Traffic moved from own cluster to west \(other clusters\): east has no endpoints$/,
+  );
+  assert.match(
+    lines[1]!,
+    /^✓ Service shop\/cart: Traffic moved from west \(other clusters\) to own cluster: .*\(after 2\d s\)$/,
+  );
 });
 
-test("a failover is over when the failed export is deleted", async () => {
+test("a failover is no longer reported when the failed export is deleted", async () => {
   await using east = new RecordingCluster();
   await east.start();
   east.cluster.setPods(CART, []);
@@ -125,7 +131,7 @@ test("a failover is over when the failed export is deleted", async () => {
   await east.pass(30);
   assert.match(
     (await east.lines()).at(-1)!,
-    /^✓ shop\/cart: The failover is over: east no longer exports it/,
+    /^- shop\/cart: The failover is no longer reported: east no longer exports it/,
   );
 });
 

@@ -2,12 +2,12 @@ import { HistoryRecorder } from "../../../src/daemon/history/history-recorder.ts
 import { entryLine } from "../../../src/history/history-text.ts";
 import type { HistoryQuery } from "../../../src/history/report.ts";
 import type { LeaseObject } from "../../../src/kubernetes/objects/types.ts";
-import type { PeerState } from "../../../src/model/member.ts";
-import type { ServiceRecord } from "../../../src/model/record.ts";
+import type { MemberView, PeerState } from "../../../src/model/member.ts";
+import type { Endpoint, ServiceExportState, ServiceRecord } from "../../../src/model/record.ts";
 import type { Problem } from "../../../src/problems/problem.ts";
 import { memberView } from "../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
-import { FailoverCluster } from "../../sim/failover/cluster.ts";
+import { FailoverCluster, type PodPort } from "../../sim/failover/cluster.ts";
 import { finish, SimulatedDaemon } from "../../sim/failover/daemon.ts";
 import { logOf, memberRecord } from "../../sim/failover/gossip.ts";
 import { seededRandom } from "../../sim/world/random.ts";
@@ -29,13 +29,18 @@ interface West {
   readonly isReady: boolean;
   readonly isNodeDown?: true;
   readonly record: Partial<ServiceRecord>;
+  /** Replaces its one pod. */
+  readonly pods?: readonly Endpoint[] | undefined;
+  /** Its exports of further services. */
+  readonly others?: readonly ServiceExportState[];
+  readonly view?: Partial<MemberView>;
 }
 
 /** The replicas of east, with the real pipeline and recorder on a virtual clock. East and west export `shop/cart`. */
 export class RecordingCluster implements AsyncDisposable {
   readonly clock = new VirtualClock();
-  readonly cluster = new FailoverCluster(this.clock, [{ ...HTTP, targetPort: 8080 }]);
-  readonly api = this.cluster.api;
+  readonly cluster: FailoverCluster;
+  readonly api: FailoverCluster["api"];
   /** The problems of the daemons themselves. */
   problems: readonly Problem[] = [];
   /** The problems that only the leader has. */
@@ -45,7 +50,9 @@ export class RecordingCluster implements AsyncDisposable {
   #leader: Process | undefined;
   readonly #west: West = { verdict: "connected", isExported: true, isReady: true, record: {} };
 
-  constructor() {
+  constructor(ports: readonly PodPort[] = [{ ...HTTP, targetPort: 8080 }]) {
+    this.cluster = new FailoverCluster(this.clock, ports);
+    this.api = this.cluster.api;
     this.api.put("namespaces", { metadata: { name: "causeway-system" } });
     this.cluster.setMember(EAST, {});
     this.cluster.serve(CART, false);
@@ -112,17 +119,26 @@ export class RecordingCluster implements AsyncDisposable {
   }
 
   setWest(changes: Partial<West>): void {
-    const { verdict, isExported, isReady, isNodeDown, record } = Object.assign(this.#west, changes);
+    const {
+      verdict,
+      isExported,
+      isReady,
+      isNodeDown,
+      record,
+      pods,
+      others = [],
+      view,
+    } = Object.assign(this.#west, changes);
     const state = makeState(
       WEST,
       record,
-      isReady ? [{ ...makeEndpoint("10.2.0.1"), ...(isNodeDown && { isNodeDown }) }] : [],
+      pods ?? (isReady ? [{ ...makeEndpoint("10.2.0.1"), ...(isNodeDown && { isNodeDown }) }] : []),
     );
-    const log = logOf(memberRecord(WEST), isExported ? [state] : []);
+    const log = logOf(memberRecord(WEST), isExported ? [state, ...others] : others);
     for (const { daemon } of this.#processes) {
       daemon.gossip.receive(log);
       daemon.gossip.setMembers(
-        [memberView(EAST), memberView(WEST, { verdict, sinceMs: this.clock.wall() })],
+        [memberView(EAST), memberView(WEST, { verdict, sinceMs: this.clock.wall(), ...view })],
         false,
       );
     }

@@ -138,7 +138,7 @@ for (const isExported of [true, false]) {
     assert.deepEqual(world.api.get("services", CART), service, "the Service is not edited");
     assert.deepEqual(
       eventsOf(world).filter((event) => event.endsWith(" Service/cart")),
-      ["Normal Attached Service/cart", ...Array(2).fill("Normal TrafficMoved Service/cart")],
+      ["Normal Attached Service/cart"],
     );
   });
 }

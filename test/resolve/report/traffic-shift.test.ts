@@ -427,7 +427,10 @@ test("findShift names the farther cluster whose loss returns traffic to a cluste
 test("findShift names both clusters if one gains pods while another loses them", () => {
   const service = (east: Pods, west: Pods) => withPods({ east, west }, { minReady: 3 });
   const recovery = shiftBetween(service([2, 4], [2, 2]), service([4, 4], [1, 2]));
-  assert.equal(recovery?.cause, "east has 4 of 4 endpoints ready; west has 1 of 2 endpoints ready");
+  assert.equal(
+    recovery?.cause,
+    "east has 4 of 4 endpoints ready; west has 1 of 2 endpoints ready, and minReady is 3",
+  );
   assert.equal(
     shiftBetween(service([0, 4], [2, 2]), service([4, 4], [0, 0]))?.cause,
     "east has 4 of 4 endpoints ready; west has no endpoints",

@@ -23,7 +23,11 @@ interface Wording {
 /** The first one that matches a cause applies. */
 const WORDINGS: readonly Wording[] = [
   { pattern: /is reachable again/, names: ["connect"] },
-  { pattern: /has recovered|failback|respond again|failed endpoints|recently/, names: [], isRecovery: true },
+  {
+    pattern: /has recovered|the hold of|failback|respond again|failed endpoints|recently/,
+    names: [],
+    isRecovery: true,
+  },
   { pattern: /unreachable, and/, names: ["breakPods", "replace"] },
   { pattern: /unreachable/, names: ["disconnect"] },
   { pattern: /primary|standby/, names: ["promote", "replace", "refuse", "unexport", "restart", "grant"] },
@@ -145,7 +149,9 @@ function findOmissions(
 
 /** The origin and the destination of a move, each as a list of clusters that can end with `2 more`. */
 function endsOf({ message }: ReportedEntry, own: string): readonly [string[], string[]] {
-  const plain = message.replaceAll(/last resort: | \([^)]*\)| \d+ %/g, "").replaceAll("own cluster", own);
+  const plain = message
+    .replaceAll(/last resort: | \([^)]*\)| \d+ %| for ports? [^:;.]*/g, "")
+    .replaceAll("own cluster", own);
   const [, from = "", to = ""] = /moved from (.*?) to ([^:;.]*)/.exec(plain) ?? [];
   const listOf = (text: string): string[] =>
     text === "nothing" ? [] : [...new Set(text.replaceAll("cluster ", "").split(/, | and /))];
@@ -190,7 +196,7 @@ function causesOf(message: string): readonly string[] {
     /^.*?(?<!last resort): (.*)$/.exec(message.replace(/\. Writes to Kubernetes.*/, "")) ?? [];
   // The text of a refused address has advice of its own.
   const parts = causes?.replace(/(cannot be used from here) \(.*\)/, "$1").split("; ") ?? [];
-  return parts.filter((text) => text !== "the failover continues");
+  return parts.filter((text) => !text.startsWith("the failover continues"));
 }
 
 function findNamed(

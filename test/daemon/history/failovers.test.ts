@@ -1,0 +1,244 @@
+/** A failover is ongoing for as long as the state shows it, whether or not traffic has moved. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DEFAULT_RULES } from "../../../src/model/failover.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
+import type { Endpoint } from "../../../src/model/record.ts";
+import { fields } from "../../../src/text/json.ts";
+import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
+import { RecordingCluster } from "./recording-cluster.ts";
+
+const METRICS = { name: "metrics", protocol: "TCP", port: 9090 } as const;
+const BOTH = [{ ...HTTP, port: 8080 }, METRICS];
+const ONLY_WEST = {
+  ...DEFAULT_RULES,
+  after: "nothing",
+  tiers: [{ kind: "clusters", clusters: [WEST] }],
+} as const;
+
+function podsOf(network: number, ready: number, total: number): readonly Endpoint[] {
+  return Array.from({ length: total }, (_, at) =>
+    makeEndpoint(`10.${network}.0.${at + 1}`, { ready: at < ready, serving: at < ready }),
+  );
+}
+
+async function listMoves(east: RecordingCluster): Promise<readonly string[]> {
+  return (await east.lines()).filter((line) => /Traffic moved|failover|A failure/.test(line));
+}
+
+async function listOngoing(east: RecordingCluster): Promise<readonly string[]> {
+  return (await listMoves(east)).filter((line) => line.endsWith("(ongoing)"));
+}
+
+const DECISIONS: Readonly<Record<string, (east: RecordingCluster, isOn: boolean) => void>> = {
+  "a drain": (east, isOn) => east.cluster.setMember(EAST, isOn ? { drain: {} } : {}),
+  "a drain that expires": (east, isOn) => {
+    const expiresAt = new Date(east.clock.wall() + 25_000).toISOString();
+    if (isOn) east.cluster.setMember(EAST, { drain: { expiresAt } });
+  },
+  "a weight of 0": (east, isOn) => east.cluster.setMember(EAST, isOn ? { weight: 0 } : {}),
+  "a policy": (east, isOn) => east.cluster.setRules(CART, isOn ? ONLY_WEST : undefined),
+};
+
+for (const [decision, decide] of Object.entries(DECISIONS))
+  test(`a failover is ongoing again after ${decision} is undone, and its end is a recovery`, async () => {
+    await using east = new RecordingCluster();
+    await east.start();
+    east.cluster.setPods(CART, podsOf(1, 0, 2));
+    await east.pass(40);
+    decide(east, true);
+    await east.pass(20);
+    assert.match((await listMoves(east)).at(-1)!, /^- shop\/cart: The failover is no longer reported: /);
+    decide(east, false);
+    await east.pass(20);
+    assert.deepEqual(await listOngoing(east), [
+      "! shop/cart: A failure keeps traffic away: east has 0 of 2 endpoints ready (ongoing)",
+    ]);
+    east.cluster.setPods(CART, podsOf(1, 2, 2));
+    await east.pass(20);
+    assert.match(
+      (await listMoves(east)).at(-1)!,
+      /^✓ .* to east, west: east has 2 of 2 endpoints ready \(after /,
+    );
+  });
+
+for (const isRestarted of [false, true])
+  test(`pods that fail during a drain are a failover after it${isRestarted ? ", also for a new daemon" : ""}`, async () => {
+    await using east = new RecordingCluster();
+    east.setWest({ record: { exportedAtMs: east.clock.wall() - 3_600_000 } });
+    const first = await east.start();
+    east.cluster.setMember(WEST, { drain: {} });
+    await east.pass(10);
+    east.setWest({ pods: podsOf(2, 0, 2) });
+    await east.pass(20);
+    assert.deepEqual(await listOngoing(east), []);
+    if (isRestarted) await east.stop(first).then(() => east.start());
+    east.cluster.setMember(WEST, {});
+    await east.pass(40);
+    assert.match((await listOngoing(east)).join("\n"), /^! .*: west has 0 of 2 endpoints ready \(ongoing\)$/);
+  });
+
+test("a failover of lost pods is ongoing again if its drain is undone after a restart", async () => {
+  await using east = new RecordingCluster();
+  const first = await east.start();
+  east.setWest({ isReady: false });
+  await east.pass(20);
+  east.cluster.setMember(WEST, { drain: {} });
+  await east.pass(20);
+  await east.stop(first);
+  await east.start();
+  east.cluster.setMember(WEST, {});
+  await east.pass(40);
+  assert.match((await listOngoing(east)).join("\n"), /^! .*: west has no endpoints \(ongoing\)$/);
+});
+
+test("one unready pod, and a standby that starts its first pods, are no failure", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setPods(CART, podsOf(1, 4, 4));
+  east.setWest({ pods: [] });
+  await east.start();
+  east.cluster.setPods(CART, podsOf(1, 3, 4));
+  east.setWest({ pods: podsOf(2, 0, 2) });
+  await east.pass(90);
+  east.cluster.setRules(CART, DEFAULT_RULES);
+  await east.pass(90);
+  assert.deepEqual(await east.lines(), []);
+});
+
+test("scaling below minReady is planned, and its cause names minReady", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setRules(CART, { ...DEFAULT_RULES, minReady: 3 });
+  east.cluster.setPods(CART, podsOf(1, 4, 4));
+  east.setWest({ pods: podsOf(2, 4, 4) });
+  await east.start();
+  east.cluster.setPods(CART, podsOf(1, 2, 2));
+  await east.pass(60);
+  east.cluster.setPods(CART, podsOf(1, 1, 2));
+  await east.pass(60);
+  assert.match((await east.lines()).join("\n"), /^- .*: east has 2 of 2 endpoints ready, and minReady is 3$/);
+});
+
+/** East and west export two ports. */
+async function withTwoPorts(): Promise<RecordingCluster> {
+  const east = new RecordingCluster([
+    { ...HTTP, targetPort: 8080 },
+    { ...METRICS, targetPort: 9090 },
+  ]);
+  east.setWest({ record: { ports: [HTTP, METRICS] }, pods: [makeEndpoint("10.2.0.1", { ports: BOTH })] });
+  await east.start();
+  return east;
+}
+
+function dropOwnPort(east: RecordingCluster, name: string): void {
+  east.api.edit("services", CART, (object) => {
+    const ports = fields(object.spec).ports as { name: string }[];
+    object.spec = {
+      ...fields(object.spec),
+      ports: ports.map((each) => (each.name === name ? { ...each, targetPort: "renamed" } : each)),
+    };
+  });
+  east.cluster.setPods(CART, [makeEndpoint("10.1.0.2")]);
+}
+
+test("the loss of a port that the Service still has is a failure, and its entries name the port", async () => {
+  await using east = await withTwoPorts();
+  dropOwnPort(east, "http");
+  await east.pass(20);
+  east.setWest({ pods: [makeEndpoint("10.2.0.2", { ports: [METRICS] })] });
+  await east.pass(20);
+  assert.deepEqual(await listMoves(east), [
+    "! shop/cart: Traffic moved from east, west to west for port http: east has no ready endpoint for port http",
+    "✗ shop/cart: Traffic moved from west to nothing for port http: west has no ready endpoint for port http (ongoing)",
+  ]);
+});
+
+test("a peer that returns does not end the failure of another port", async () => {
+  await using east = await withTwoPorts();
+  east.setWest({ pods: [makeEndpoint("10.2.0.2")] });
+  dropOwnPort(east, "metrics");
+  await east.pass(20);
+  east.setWest({ verdict: "unreachable" });
+  await east.pass(20);
+  east.setWest({ verdict: "connected" });
+  await east.pass(60);
+  assert.match(
+    (await listOngoing(east)).join("\n"),
+    /^✗ .*; the failover continues for port metrics \(ongoing\)$/,
+  );
+});
+
+test("a port that an export no longer has is a planned change", async () => {
+  await using east = await withTwoPorts();
+  east.setWest({ record: { ports: [HTTP] }, pods: [makeEndpoint("10.2.0.1")] });
+  await east.pass(60);
+  assert.deepEqual(await listMoves(east), [
+    "- shop/cart: Traffic moved from east, west to east for port metrics: west has no ready endpoint for port metrics",
+  ]);
+});
+
+test("each service of an entry keeps the beginning of its own failure", async () => {
+  const ORDERS = parseServiceName("shop/orders");
+  await using east = new RecordingCluster();
+  east.cluster.serve(ORDERS, false);
+  east.cluster.setPods(ORDERS, [makeEndpoint("10.1.1.1")]);
+  east.setWest({ others: [makeState(WEST, { service: ORDERS }, [makeEndpoint("10.2.1.1")])] });
+  await east.start();
+  east.setWest({ isReady: false });
+  await east.pass(600);
+  east.setWest({ isReady: true, verdict: "unreachable" });
+  await east.pass(60);
+  east.setWest({ verdict: "connected" });
+  await east.pass(20);
+  const lastOf = async (scope?: string) => (await east.lines({ scope })).at(-1)!;
+  assert.match(await lastOf(ORDERS), /\(after 1 min\)$/);
+  assert.match(await lastOf(CART), /\(after 11 min\)$/);
+  assert.match(await lastOf(), /^✓ shop\/cart, shop\/orders: .*\(after 1 min to 11 min\)$/);
+});
+
+test("a restart does not repeat the failover of more services than an entry lists", async () => {
+  const services = Array.from({ length: 60 }, (_, at) => parseServiceName(`shop/s${at}`));
+  await using east = new RecordingCluster();
+  const others = services.map((service, at) =>
+    makeState(WEST, { service }, [makeEndpoint(`10.2.1.${at + 1}`)]),
+  );
+  east.setWest({ isExported: false, others });
+  const first = await east.start();
+  east.setWest({ verdict: "unreachable" });
+  await east.pass(40);
+  await east.stop(first);
+  await east.start();
+  await east.pass(60);
+  assert.match((await listMoves(east)).join("\n"), /^! .* and 58 more: .*west is unreachable \(ongoing\)$/);
+});
+
+test("an attached Service gets the moves and the Events of its import, and is not counted in its metric", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setRules(CART, DEFAULT_RULES);
+  east.cluster.annotate("cart", { "causeway.dev/attach": "cart" });
+  const { daemon } = await east.start();
+  east.cluster.setPods(CART, podsOf(1, 0, 1));
+  await east.pass(20);
+  east.setWest({ verdict: "unreachable" });
+  await east.pass(20);
+  east.setWest({ verdict: "connected" });
+  await east.pass(60);
+  const events = east.api
+    .keys("events")
+    .map((key) => east.api.get("events", key)!)
+    .filter(({ reason }) => reason === "TrafficMoved");
+  const eventsOf = (kind: string) =>
+    events
+      .filter((each) => fields(each.involvedObject).kind === kind)
+      .map(({ type, message }) => `${type} ${message}`);
+  assert.deepEqual(eventsOf("Service"), eventsOf("ServiceImport"));
+  assert.match(eventsOf("Service")[0]!, /^Warning .*: east has 0 of 1 endpoints ready$/);
+  const moves = await listMoves(east);
+  assert.deepEqual(
+    moves.filter((line) => line.includes("Service ")).map((line) => line.replace("Service ", "")),
+    moves.filter((line) => !line.includes("Service ")),
+  );
+  assert.equal(
+    [...daemon.pipeline.shifts.values()].reduce((a, b) => a + b),
+    eventsOf("ServiceImport").length,
+  );
+});
