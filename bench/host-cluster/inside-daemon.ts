@@ -2,7 +2,7 @@ import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterContext } from "../../src/daemon/context.ts";
 import { pickControlPods } from "../../src/daemon/pipeline/control-pods.ts";
-import { startNodeCheck } from "../../src/daemon/start/node-checks.ts";
+import { type NodeCheckContext, startNodeCheck } from "../../src/daemon/start/node-checks.ts";
 import {
   type OpenHealthNetwork,
   openHealthNetwork as openRealNetwork,
@@ -47,12 +47,12 @@ export async function openHealthNetwork(
   };
 }
 
-export function openNodeCheck(context: ClusterContext, exportNodes: ExportNodes): NodeCheck {
+export function openNodeCheck(context: NodeCheckContext, exportNodes: ExportNodes): NodeCheck {
   return startNodeCheck(context, exportNodes, { attempt: modelOf(context) }, FAMILIES);
 }
 
 /** Every address responds, except the nodes that are not ready, and their pods. */
-function modelOf({ kubernetes }: ClusterContext): Handshake {
+function modelOf({ kubernetes }: Pick<ClusterContext, "kubernetes">): Handshake {
   return ({ host }, timeoutMs) => {
     handshakes += 1;
     const isDown = kubernetes.informers.nodes.get(nodeName(nodeAt(host)))?.isReady === false;

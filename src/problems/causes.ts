@@ -5,12 +5,13 @@ import type { Problem } from "./problem.ts";
 /**
  * A cause explains a consequence:
  * - `always`: whatever their objects are;
- * - `sameSubject`: if both are about the same cluster or service, or the consequence names that cluster in `clusters`.
+ * - `sameSubject`: if both are about the same cluster or service, or the consequence names that cluster in `clusters`;
+ * - `localPods`: if the consequence is about the pods of this cluster.
  */
 interface Rule {
   readonly causes: readonly ProblemCode[];
   readonly consequences: readonly ProblemCode[];
-  readonly scope: "always" | "sameSubject";
+  readonly scope: "always" | "sameSubject" | "localPods";
 }
 
 /** The object of a problem with a connection that ended before its certificate was verified. */
@@ -43,6 +44,11 @@ const RULES: readonly Rule[] = [
     causes: ["PodRangesOverlap", "AddressNotGranted"],
     consequences: [...PATHS, ...LOST_SERVICES],
     scope: "sameSubject",
+  },
+  {
+    causes: ["NodeCheckInconclusive"],
+    consequences: ["EndpointsSilent", "NodePodsSilent"],
+    scope: "localPods",
   },
   {
     causes: [...PATHS, "NodeDown", "EndpointsUnreachable"],
@@ -121,17 +127,20 @@ export function findRoots(problems: readonly Problem[], self: string): (problem:
   const subjectOf = ({ code, object, service }: Problem) =>
     code === "NodeDown" ? self : (service ?? object);
   const byCode = Map.groupBy(problems, ({ code }): string => code);
-  const bySubject = new Map(problems.map((problem) => [`${problem.code} ${subjectOf(problem)}`, problem]));
+  // Refusals that may be intended explain no other problem.
+  const possibleCauses = problems.filter(({ mayBeIntended }) => !mayBeIntended);
+  const bySubject = new Map(
+    possibleCauses.map((problem) => [`${problem.code} ${subjectOf(problem)}`, problem]),
+  );
+  const findCauses = (problem: Problem, code: ProblemCode, scope: Rule["scope"]): readonly Problem[] => {
+    if (scope === "localPods" && !problem.isLocal) return [];
+    if (scope !== "sameSubject") return byCode.get(code)?.slice(0, 1) ?? [];
+    const subjects = [subjectOf(problem), ...(problem.clusters ?? [])];
+    return subjects.flatMap((each) => bySubject.get(`${code} ${each}`) ?? []);
+  };
   const causesOf = (problem: Problem): readonly Problem[] =>
     RULES.filter(({ consequences }) => consequences.some((code) => code === problem.code)).flatMap(
-      ({ causes, scope }) =>
-        causes.flatMap((code) =>
-          scope === "always"
-            ? (byCode.get(code)?.[0] ?? [])
-            : [subjectOf(problem), ...(problem.clusters ?? [])].flatMap(
-                (each) => bySubject.get(`${code} ${each}`) ?? [],
-              ),
-        ),
+      ({ causes, scope }) => causes.flatMap((code) => findCauses(problem, code, scope)),
     );
   // Stopping a former primary is a step for SecondPrimary, and no new fault.
   const divisionOf = ({ service, failedPrimary }: Problem): Problem | undefined => {

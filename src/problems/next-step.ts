@@ -3,6 +3,8 @@ import type { Problem } from "./problem.ts";
 import {
   DRAINED_HELP,
   FROZEN_HELP,
+  LOCAL_SILENCE_HELP,
+  PARTLY_OPEN_HELP,
   PROBLEM_HELP,
   READY_NODE_HELP,
   TERMINATING_HELP,
@@ -96,12 +98,16 @@ function helpOf({
   effect,
   drain,
   hasReadyNode,
+  isLocal,
+  mayBeIntended,
   isNamespaceTerminating,
 }: Problem): (typeof PROBLEM_HELP)[ProblemCode] | undefined {
   if (drain) return DRAINED_HELP;
   if (isNamespaceTerminating) return TERMINATING_HELP;
   if (effect === "frozen") return FROZEN_HELP;
   if (hasReadyNode) return READY_NODE_HELP;
+  if (isLocal && code === "EndpointsSilent") return LOCAL_SILENCE_HELP;
+  if (mayBeIntended) return PARTLY_OPEN_HELP;
   const [first = ""] = code.split(",", 1);
   return isProblemCode(first) ? PROBLEM_HELP[first] : undefined;
 }

@@ -1,3 +1,4 @@
+import { listDeadNodes } from "../model/node.ts";
 import { listText } from "../text/printable.ts";
 import type { StatusFacts } from "./facts.ts";
 import { type Problem, problemOf } from "./problem.ts";
@@ -31,8 +32,10 @@ export function nodeProblems(
   { nodes, refusingNodes, isReadyNodeDown }: Pick<StatusFacts, "nodes" | "refusingNodes" | "isReadyNodeDown">,
   isPaused = false,
 ): readonly Problem[] {
+  // A node in its hold is no problem: it responds, and `explain` shows why its endpoints wait.
+  const byState = { ...nodes, down: nodes && listDeadNodes(nodes), refusing: refusingNodes };
   return REPORTS.flatMap(({ state, code, text }) => {
-    const names = (state === "refusing" ? refusingNodes : nodes?.[state])?.toSorted() ?? [];
+    const names = byState[state]?.toSorted() ?? [];
     if (names.length === 0) return [];
     const message = `${names.length === 1 ? "Node" : "Nodes"} ${listText(names, MAX_NAMED)} ${text}`;
     return problemOf(

@@ -38,6 +38,10 @@ export interface Problem {
   readonly nodes?: readonly string[];
   /** For nodes that are down: Kubernetes reports one of them as ready, so a rule may block only the daemon. */
   readonly hasReadyNode?: boolean;
+  /** For endpoints that time out: they are pods of this cluster. */
+  readonly isLocal?: boolean;
+  /** For local pods that refuse at one port: they accept at another, and another pod accepts at that port. */
+  readonly mayBeIntended?: boolean;
   /** The namespace of the service is being deleted, so it cannot be created yet. */
   readonly isNamespaceTerminating?: boolean;
 }

@@ -34,6 +34,8 @@ const IMPORTED_CHANGES: Changes<Omit<ImportedEndpoint, "endpoint">> = {
   listed: { listed: false },
   failure: { failure: "silent" },
   failedPorts: { failedPorts: [{ port: 8080, protocol: "TCP", failure: "silent" }] },
+  isHeld: { isHeld: true },
+  mayBeIntended: { mayBeIntended: true },
   isCovered: { isCovered: true },
   demotions: { demotions: [{ role: "idle", family: "IPv4" }] },
   srv: { srv: { priority: 1, weight: 1 } },

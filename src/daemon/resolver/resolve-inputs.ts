@@ -57,6 +57,8 @@ interface Assumptions {
 
 /** Collects what a service is resolved from. */
 export class ResolveInputs {
+  /** See `FailoverInput.returnedNodes`. */
+  returnedNodes: ReadonlySet<string> = new Set();
   readonly #sources: InputSources;
   readonly #clusters: ClusterTracker;
   readonly #memory: ResolverMemory;
@@ -106,6 +108,7 @@ export class ResolveInputs {
         ...(defaultRules !== undefined && { fallback: defaultRules }),
         ...this.#memory.inputOf(service, this.#sources.self, isPaused, unobserved),
         ...(!isPaused && { healthIn: (cluster) => health().healthOf(service, cluster) }),
+        returnedNodes: this.returnedNodes,
         totalOutage: this.#clusters.totalOutages.current,
       },
     };

@@ -31,7 +31,7 @@ export function findOwnPods(
   if (endpoints === undefined) return undefined;
   // The checks mark endpoints only in the export.
   const failed = imported.clusters.find(({ own }) => own)?.endpoints.filter(hasFailure) ?? [];
-  const down = new Set(failed.filter(isOnDownNode).map(({ endpoint }) => endpoint.address));
+  const down = new Map(failed.filter(isOnDownNode).map((each) => [each.endpoint.address, each]));
   const failedAt = Map.groupBy(failed, ({ endpoint }) => endpoint.address);
   const pods = withoutDuplicates(endpoints);
   const keptFailures = pods.flatMap(({ address, ready, ports }) =>
@@ -39,8 +39,15 @@ export function findOwnPods(
   );
   const toImported = (endpoint: Endpoint): ImportedEndpoint => {
     const each = { endpoint, ports: endpoint.ports, listed: endpoint.ready };
-    const isDown = endpoint.ready && down.has(endpoint.address);
-    return isDown ? { ...each, endpoint: { ...endpoint, isNodeDown: true }, failure: "nodeDown" } : each;
+    const marked = endpoint.ready && down.get(endpoint.address);
+    if (!marked) return each;
+    const { isHeld } = marked;
+    return {
+      ...each,
+      endpoint: { ...endpoint, isNodeDown: true },
+      failure: "nodeDown",
+      ...(isHeld && { isHeld }),
+    };
   };
   return {
     cluster: self,

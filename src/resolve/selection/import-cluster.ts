@@ -17,6 +17,8 @@ interface Checks {
   readonly findingsOf: FindingsOf | undefined;
   /** Whether `onIsolation: Freeze` covers the cluster. */
   readonly isCovered: boolean;
+  /** Only for this cluster: see `FailoverInput.returnedNodes`. */
+  readonly returnedNodes?: ReadonlySet<string | undefined> | undefined;
 }
 
 /** Gives an export the ports of the import, and marks the endpoints that have failed. */
@@ -60,7 +62,7 @@ export function importCluster(
 function importEndpoints(
   state: ServiceExportState,
   mapPorts: PortMapper,
-  { findingsOf, isCovered }: Checks,
+  { findingsOf, isCovered, returnedNodes }: Checks,
   isUnreachable: boolean,
 ): { readonly endpoints: readonly ImportedEndpoint[]; readonly refused: RefusedEndpoints | undefined } {
   const lists = new Set<readonly EndpointPort[]>();
@@ -87,8 +89,21 @@ function importEndpoints(
     const imported = { endpoint, ports, listed: endpoint.ready, ...(duplicates && { duplicates }) };
     const findings = (endpoint.ready && findingsOf?.(endpoint, ports)) || NO_FINDINGS;
     const failures = endpoint.ready && failuresOf(imported, findings, isUnreachable);
-    const isNew = isCovered && !endpoint.isNodeDown && findings.every(({ isSinceOutage }) => isSinceOutage);
-    endpoints.push(failures ? { ...imported, ...failures, ...(isNew && { isCovered: true }) } : imported);
+    if (!failures) {
+      endpoints.push(imported);
+      continue;
+    }
+    const { isNodeDown, node } = endpoint;
+    const isNew = isCovered && !isNodeDown && findings.every(({ isSinceOutage }) => isSinceOutage);
+    const current = findings.filter(({ isRecovering }) => !isRecovering);
+    const mayBeIntended = !isNodeDown && current.length > 0 && current.every((each) => each.mayBeIntended);
+    endpoints.push({
+      ...imported,
+      ...failures,
+      ...(isNew && { isCovered: true }),
+      ...(isNodeDown && returnedNodes?.has(node) && { isHeld: true }),
+      ...(mayBeIntended && { mayBeIntended }),
+    });
   }
   // Copy the array to save memory: V8 reserves extra space in an array that grew by `push`.
   return { endpoints: endpoints.slice(), refused };

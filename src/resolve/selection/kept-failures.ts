@@ -5,11 +5,15 @@ import type { EndpointPort } from "../../model/record.ts";
 import { failureAt } from "./endpoint-failures.ts";
 import { isOnDownNode } from "./port-groups.ts";
 
-/** @param ports those that the clients use, with the numbers at which the pod listens */
+/**
+ * Refusals that may be intended are no kept failure: they have a report of their own.
+ * @param ports those that the clients use, with the numbers at which the pod listens
+ */
 export function findKeptFailure(
   checked: ImportedEndpoint,
   ports: readonly EndpointPort[],
 ): readonly KeptFailure[] {
+  if (checked.mayBeIntended) return [];
   const { address } = checked.endpoint;
   const used = checked.ports.filter((each) =>
     ports.some(({ port, protocol }) => port === each.port && protocol === each.protocol),
@@ -32,7 +36,7 @@ export function withNodeLocalPodsKept(own: ImportedCluster): ImportedCluster {
     .flatMap((each) => findKeptFailure(each, each.ports))
     .filter(({ cause }) => cause === "refuses");
   const endpoints = own.endpoints.map((each) => {
-    const { failure: _failure, failedPorts: _failedPorts, ...working } = each;
+    const { failure: _failure, failedPorts: _failedPorts, mayBeIntended: _mayBeIntended, ...working } = each;
     return isOnDownNode(each) ? each : working;
   });
   return { ...own, endpoints, ...(keptFailures.length > 0 && { keptFailures }) };

@@ -119,8 +119,16 @@ test("status is critical if only the node of a follower has lost its path, and n
   await expectCommand("status -n shop", 2, /PathBroken/);
 });
 
+const NO_LOCAL_FAILURE = {
+  findings: [],
+  unexplained: [],
+  silentNodes: [],
+  silentPods: [],
+  partlyOpenPorts: [],
+};
+
 test("status warns of local nodes that are silent only for a follower, and names that replica", async () => {
-  const ownPods = { findings: [], unexplained: [], silentNodes: ["node-2"] };
+  const ownPods = { ...NO_LOCAL_FAILURE, silentNodes: ["node-2"] };
   await using _ = await replicasWithFacts(factsWith(WORKING), {
     ...factsWith(WORKING),
     members: [member("east", { self: true, ownPods }), member("west", { path: WORKING })],
@@ -135,7 +143,7 @@ test("status warns of local nodes that are silent only for a follower, and names
 test("status warns of failed local pods, and explain does so only for their service", async () => {
   const findings = [{ cause: "noRoute", node: "node-2" }] as const;
   const all = factsWith(WORKING);
-  const members = [member("east", { self: true, ownPods: { findings, unexplained: [], silentNodes: [] } })];
+  const members = [member("east", { self: true, ownPods: { ...NO_LOCAL_FAILURE, findings } })];
   const cart = resolve([makeState(EAST, {}, [makeEndpoint("10.1.0.1")])]);
   let coverage: Coverage = { isChecked: true, message: "" };
   await using _ = await fakeCluster({

@@ -81,7 +81,8 @@ export function judge(truth: Truth, outputs: Outputs): readonly Violation[] {
     if (truth.isPaused && client.kind === "xDS" && !truth.isHeadless)
       add("paused", who, findLeftOut(each).map(describe));
     if (client.kind === "outside") add("ports", who, findWithoutPort(each).map(describe));
-    if (!isReported(each, outputs)) add("reported", who, used.filter(hasFailed).map(describe));
+    if (!isReported(each, outputs) && !warnsOfLocalTimeouts(each, outputs))
+      add("reported", who, used.filter(hasFailed).map(describe));
     add("reported", who, findSilentlyFrozen(each, outputs).map(describe));
   }
   add("podNames", truth.service, findNamelessPods(truth, outputs));
@@ -244,6 +245,16 @@ function isReported({ truth, client }: Case, { problems }: Outputs): boolean {
       severity === "critical" &&
       (object === truth.service || object === client.attached?.object) &&
       code.startsWith("Outside") === (client.kind === "outside"),
+  );
+}
+
+/** The pods of a broken local node only time out, as they do under a NetworkPolicy. So a warning for their attached Service is enough. */
+function warnsOfLocalTimeouts({ truth, client, used }: Case, { problems }: Outputs): boolean {
+  const isOnLocalNode = ({ of, outcome }: Target) =>
+    of.cluster === truth.self.cluster && outcome === "nodeDown";
+  return (
+    used.filter(hasFailed).every(isOnLocalNode) &&
+    problems.some(({ code, object }) => code === "EndpointsSilent" && object === client.attached?.object)
   );
 }
 

@@ -8,7 +8,7 @@ import { nodeOf } from "../../../health/path-network.ts";
 import { CRDS } from "../../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../../resolve/builders.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
-import { FailoverCluster } from "../cluster.ts";
+import { FailoverCluster, type PodPort } from "../cluster.ts";
 import { SimulatedDaemon } from "../daemon.ts";
 import { memberRecord } from "../gossip.ts";
 import { type Outputs, SERVICE_ENTRIES } from "../judge/clients.ts";
@@ -27,16 +27,22 @@ export function podAt(address: string): Endpoint {
 /** East with its daemon and its own pods, which the real health check tries on a model of the network. West is a healthy standby. */
 export class OwnScene implements AsyncDisposable {
   readonly clock = new VirtualClock();
-  readonly cluster = new FailoverCluster(this.clock, [{ ...HTTP, targetPort: 8080 }]);
+  readonly cluster: FailoverCluster;
   readonly network: Network;
   /** The pods of west. */
   readonly standbys = new Map<ServiceName, readonly Endpoint[]>();
   daemon!: SimulatedDaemon;
   readonly #random: Random;
-  readonly #outputs = new OutputReader(EAST, this.cluster.api);
+  readonly #outputs: OutputReader;
 
   /** @param rules the policy of shop/cart */
-  constructor(random: Random, rules: FailoverRules | undefined) {
+  constructor(
+    random: Random,
+    rules: FailoverRules | undefined,
+    ports: readonly PodPort[] = [{ ...HTTP, targetPort: 8080 }],
+  ) {
+    this.cluster = new FailoverCluster(this.clock, ports);
+    this.#outputs = new OutputReader(EAST, this.cluster.api);
     this.#random = random;
     this.network = new Network(this.clock, random);
     this.cluster.api.put(CRDS, { metadata: { name: SERVICE_ENTRIES } });

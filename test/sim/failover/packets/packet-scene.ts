@@ -121,10 +121,10 @@ export class PacketScene implements AsyncDisposable {
     );
     this.#stack.use(daemon);
     this.#publishPeers();
-    const { kubernetes } = daemon;
+    const { kubernetes, pipeline } = daemon;
     if (isNodeCheckOn(config, IN_A_POD)) {
       const replica = { namespace: NAMESPACE };
-      const context = { config, log: silentLog, client: cluster.client, kubernetes, replica };
+      const context = { config, log: silentLog, client: cluster.client, kubernetes, pipeline, replica };
       const { nodes } = kubernetes.controllers!.exports;
       this.#stack.use(startNodeCheck(context, nodes, { attempt: recorded("node check") }, ["IPv4"], clock));
     }

@@ -1,0 +1,107 @@
+// What the health check reports about the pods of this cluster.
+import { type Coverage, type Finding, isSparedLocally } from "../model/health.ts";
+import type { ImportedCluster } from "../model/imported-service.ts";
+import { MAX_LISTED, type OwnPodsView, type SilentPod, type UnexplainedPort } from "../model/path.ts";
+import type { Table } from "../resolve/table/table.ts";
+import { type Control, explainFailure, isConfirmed, isRefusing } from "./conclusions.ts";
+import { Findings } from "./findings.ts";
+import { hasFallenSilent } from "./own-pods.ts";
+import type { Group, Node, Peer, Target } from "./scopes.ts";
+
+interface OwnFacts {
+  /** Undefined until this cluster's exports are known. */
+  readonly peer: Peer | undefined;
+  /** The leader's findings. */
+  readonly findings: readonly Finding[];
+  readonly control: Control;
+  readonly movesTraffic: boolean;
+  readonly table: Table;
+}
+
+export function viewOfOwnPods(facts: OwnFacts): OwnPodsView {
+  const { peer, findings, movesTraffic, table } = facts;
+  const unexplained = (peer?.unexplained ?? new Set<Group>()).values().flatMap(describeUnexplained);
+  // Unused ports can stay for months, and must not displace a warning.
+  const { silent = [], unused = [] } = Object.groupBy(unexplained, ({ kind }) => kind);
+  const silentNodes = new Set(listSilentNodes(facts));
+  // A node keeps its finding for a while after its last pod has left, because new pods there would fail too. That affects no client.
+  const current = findings.filter(({ node }) => node === undefined || peer?.pods.byName.get(node)?.size);
+  const refusals = findings.filter(({ mayBeIntended, isRecovering }) => mayBeIntended && !isRecovering);
+  return {
+    findings: current.filter(({ mayBeIntended }) => !mayBeIntended).slice(0, MAX_LISTED),
+    unexplained: [...silent, ...unused].slice(0, MAX_LISTED),
+    silentNodes: Array.from(silentNodes.values().take(MAX_LISTED), ({ name }) => name).sort(),
+    silentPods: listSilentPods(facts, silentNodes).take(MAX_LISTED).toArray(),
+    partlyOpenPorts: refusals.slice(0, MAX_LISTED).map(({ service, address }) => ({
+      service: service!,
+      address: address!,
+      isHeadless: table.get(service!)?.type === "Headless",
+    })),
+    ...(!movesTraffic && { isReportOnly: true }),
+  };
+}
+
+/** Pods that have never responded are not reported, because a NetworkPolicy is the usual cause. */
+function describeUnexplained(group: Group): readonly UnexplainedPort[] {
+  const port = { service: group.service.name, port: group.portName };
+  if (isRefusing(group)) return [{ ...port, kind: "unused" }];
+  return group.hasResponded && group.isPortUsed ? [{ ...port, kind: "silent" }] : [];
+}
+
+/** The nodes that this replica would blame if they were those of a peer, and that keep their traffic. */
+function listSilentNodes({ peer, findings, control }: OwnFacts): IteratorObject<Node> {
+  if (peer === undefined) return [].values();
+  const blamed = new Set(findings.map(({ node }) => node));
+  return peer.pods.nodes
+    .values()
+    .filter(
+      (node) => isConfirmed(node, peer) && !blamed.has(node.name) && node.sample().some(hasFallenSilent),
+    )
+    .filter((node) => explainFailure(node, peer, control, undefined) !== undefined);
+}
+
+/** The pods that have fallen silent and keep their traffic, except those that are reported with their node or their whole service. */
+function listSilentPods(
+  { peer, findings }: OwnFacts,
+  silentNodes: ReadonlySet<Node>,
+): IteratorObject<SilentPod> {
+  if (peer === undefined) return [].values();
+  const isReported = (pod: Target): boolean => {
+    const { host: address, port, node } = pod;
+    const group = pod.group!;
+    if ((node && silentNodes.has(node)) || (peer.unexplained.has(group) && !isRefusing(group))) return true;
+    const endpoint = { address, family: group.family, ...(node && { node: node.name }) };
+    const findingsOf = Findings.of(findings).forService(group.service.name);
+    const found = findingsOf?.(endpoint, [{ name: group.portName, protocol: "TCP", port }]) ?? [];
+    return found.some(({ isRecovering }) => !isRecovering);
+  };
+  return peer.silentPods
+    .values()
+    .filter((pod) => hasFallenSilent(pod) && isConfirmed(pod, peer) && !isReported(pod))
+    .map(({ group, host, port }) => ({ service: group!.service.name, host, port }));
+}
+
+/**
+ * Adds to the coverage of a service's local pods whether `status` warns of some of them.
+ * @param groups the groups of that service in this cluster
+ */
+export function withLocalFailures(
+  coverage: Coverage,
+  facts: OwnFacts,
+  groups: readonly Group[],
+  { record, endpoints }: ImportedCluster,
+): Coverage {
+  const findingsOf = Findings.of(facts.findings).forService(record.service);
+  const isFailure = (finding: Finding) =>
+    !finding.isRecovering && !finding.mayBeIntended && !isSparedLocally(record, finding);
+  const hasFinding = endpoints.some(
+    ({ endpoint, ports }) => endpoint.ready && findingsOf?.(endpoint, ports).some(isFailure),
+  );
+  const silent = new Set(listSilentNodes(facts));
+  const isOnSilentNode = groups.some(({ targets }) => targets.some(({ node }) => node && silent.has(node)));
+  return {
+    ...coverage,
+    ...(hasFinding && { hasFailedPods: true }),
+    ...(isOnSilentNode && { isOnSilentNode: true }),
+  };
+}

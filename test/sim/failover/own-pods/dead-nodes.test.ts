@@ -1,0 +1,130 @@
+/** The node check and the check of local pods in one daemon. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { startNodeCheck } from "../../../../src/daemon/start/node-checks.ts";
+import type { NodeCheck } from "../../../../src/health/own-nodes.ts";
+import type { HostPort } from "../../../../src/model/network/host-port.ts";
+import { ATTACH_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
+import { foldProblems } from "../../../../src/problems/causes.ts";
+import { nodeProblems } from "../../../../src/problems/node-problems.ts";
+import { CART, EAST } from "../../../resolve/builders.ts";
+import { silentLog } from "../../../support/silent-log.ts";
+import { CONFIG } from "../daemon.ts";
+import {
+  addNodes,
+  expectLeft,
+  isLocal,
+  type Layout,
+  listOwnPodProblems,
+  onNodes,
+  podsOn,
+  startScene,
+  WEB,
+} from "./local-layout.ts";
+import { ENDPOINT_MS, type OwnScene, podAt } from "./own-scene.ts";
+
+const isOnThirdMachine = (address: HostPort): boolean =>
+  onNodes(3)(address) || address.host === "192.168.3.1";
+
+function startWithNodes({ prepare, ...layout }: Layout): Promise<OwnScene> {
+  const prepareAll = (scene: OwnScene) => {
+    addNodes(scene, 1, 2, 3);
+    prepare?.(scene);
+  };
+  return startScene({ ...layout, prepare: prepareAll });
+}
+
+async function checkNodes(scene: OwnScene): Promise<NodeCheck> {
+  const { kubernetes, pipeline } = scene.daemon;
+  const replica = { namespace: "causeway-system" };
+  const context = {
+    config: CONFIG,
+    log: silentLog,
+    client: scene.cluster.client,
+    kubernetes,
+    pipeline,
+    replica,
+  };
+  const handshakes = { attempt: scene.network.options.handshake };
+  const check = startNodeCheck(
+    context,
+    kubernetes.controllers!.exports.nodes,
+    handshakes,
+    ["IPv4"],
+    scene.clock,
+  );
+  await scene.run(3_000);
+  return check;
+}
+
+const listCodes = ({ states }: NodeCheck): readonly string[] =>
+  nodeProblems({ nodes: states }).map(({ code }) => code);
+
+for (const [what, web] of [
+  ["beside other pods", podsOn(2, 1, 2, 3)],
+  ["without other pods", []],
+] as const) {
+  test(`clients leave a pod with hostNetwork on a dead node, ${what}`, async () => {
+    await using scene = await startWithNodes({
+      cart: [1, 2, 3].map((node) => podAt(`192.168.${node}.1`)),
+      web,
+    });
+    using check = await checkNodes(scene);
+    scene.network.fail(isOnThirdMachine);
+    await expectLeft(scene, "192.168.3.1", 5_000);
+    assert.deepEqual([scene.reached(), listCodes(check)], [["192.168.1.1", "192.168.2.1"], ["NodeDown"]]);
+  });
+}
+
+test("the hold of a node that has returned is reported as a hold, and nothing is critical", async () => {
+  await using scene = await startWithNodes({
+    cart: podsOn(1, 1, 2, 3),
+    web: podsOn(2, 3),
+    prepare: ({ cluster }) => cluster.annotate("cart", { [ATTACH_ANNOTATION]: "cart" }),
+  });
+  using check = await checkNodes(scene);
+  const repair = scene.network.fail(isOnThirdMachine);
+  await scene.run(ENDPOINT_MS);
+  assert.ok((await scene.listProblems()).includes(`critical NoReachableEndpoint ${WEB}`));
+  repair();
+  await scene.run(2_000);
+  for (let second = 2; second < 14; second += 1) {
+    assert.deepEqual([listCodes(check), await scene.listProblems()], [[], [`warning LastResort ${WEB}`]]);
+    assert.ok(!scene.reached().includes("10.1.3.1"), "the hold applies");
+    await scene.run(1_000);
+  }
+  const lastResort = (await scene.readOutputs()).problems.find(({ code }) => code === "LastResort");
+  assert.match(lastResort!.message, /respond again, and wait for the end of the hold/);
+  const { endpoints } = scene.daemon.explain(CART)!.clusters.find(({ cluster }) => cluster === EAST)!;
+  assert.equal(endpoints[2]!.because, "its node node-3 has failed recently, and waits for the hold");
+  await scene.run(ENDPOINT_MS);
+  assert.deepEqual([scene.reached().includes("10.1.3.1"), await scene.listProblems()], [true, []]);
+});
+
+test("a node is not held if Kubernetes had taken its pods out of use", async () => {
+  const pods = podsOn(1, 1, 2, 3);
+  await using scene = await startWithNodes({ cart: pods });
+  using check = await checkNodes(scene);
+  const repair = scene.network.fail(isOnThirdMachine);
+  await scene.run(ENDPOINT_MS);
+  scene.cluster.setPods(CART, pods.with(2, { ...pods[2]!, ready: false, serving: false }));
+  await scene.run(ENDPOINT_MS);
+  repair();
+  scene.cluster.setPods(CART, pods);
+  await scene.run(2_000, () => assert.deepEqual(check.states.down, []));
+});
+
+test("under an egress policy on the daemon, the silence of the nodes is the cause of all warnings about local pods", async () => {
+  await using scene = await startWithNodes({ cart: podsOn(1, 1, 2, 3), web: podsOn(2, 1, 2, 3) });
+  using check = await checkNodes(scene);
+  scene.network.fail((address) => isLocal(address) || address.host.startsWith("192.168."));
+  await scene.run(ENDPOINT_MS);
+  const incidents = foldProblems(
+    [...listOwnPodProblems(scene), ...nodeProblems({ nodes: check.states })],
+    EAST,
+  );
+  assert.deepEqual(
+    incidents.map(({ code, consequences }) => [code, consequences.map(({ object }) => object).sort()]),
+    [["NodeCheckInconclusive", [WEB, CART]]],
+  );
+});

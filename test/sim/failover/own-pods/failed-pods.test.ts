@@ -1,0 +1,94 @@
+/** Which failures of local pods move traffic, and which of them the check misses. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { among } from "../../../health/world.ts";
+import { CART } from "../../../resolve/builders.ts";
+import { expectLeft, onNodes, podsOn, startScene } from "./local-layout.ts";
+import { ENDPOINT_MS } from "./own-scene.ts";
+
+const THREE = { cart: podsOn(1, 1, 2, 3), web: podsOn(2, 1, 2, 3) };
+
+test("a broken node stays out while its pod is replaced, and a pod elsewhere is unready for a moment", async () => {
+  const [first, second] = podsOn(1, 1, 2);
+  const replaced = [first!, second!, ...podsOn(2, 3)];
+  await using scene = await startScene({ cart: THREE.cart });
+  scene.network.fail(onNodes(3));
+  await expectLeft(scene, "10.1.3.1");
+  for (const [pods, forMs] of [
+    [replaced, 20_000],
+    [replaced.with(0, { ...first!, ready: false, serving: false }), 5_000],
+    [replaced, 70_000],
+  ] as const) {
+    scene.cluster.setPods(CART, pods);
+    await expectLeft(scene, "10.1.3.2", forMs);
+  }
+});
+
+test("a pod that has refused stays out while it is silent, and other pods of its service respond", async () => {
+  await using scene = await startScene(THREE);
+  const endRefusals = scene.network.fail(among(THREE.cart.slice(2)), "refused");
+  await expectLeft(scene, "10.1.3.1");
+  endRefusals();
+  const repair = scene.network.fail(among(THREE.cart.slice(2)));
+  await scene.run(70_000, () => assert.ok(!scene.reached().includes("10.1.3.1")));
+  repair();
+  await scene.run(20_000);
+  assert.ok(scene.reached().includes("10.1.3.1"));
+});
+
+for (const ageMs of [4_000, 5_500, 7_000]) {
+  test(`clients leave a node that breaks ${ageMs} ms after the daemon has started`, async () => {
+    await using scene = await startScene({ ...THREE, ageMs });
+    scene.network.fail(onNodes(3));
+    await expectLeft(scene, "10.1.3.1", 5_000);
+  });
+}
+
+test("a node that breaks before its pods have responded for 2 s keeps its traffic", async () => {
+  await using scene = await startScene({ ...THREE, ageMs: 1_000 });
+  scene.network.fail(onNodes(3));
+  await scene.run(20_000, () => assert.ok(scene.reached().includes("10.1.3.1")));
+});
+
+for (const laterMs of [500, 2_000, 3_500]) {
+  test(`clients leave a node that breaks ${laterMs} ms after the pods on the other nodes were replaced`, async () => {
+    await using scene = await startScene({ cart: THREE.cart, ageMs: 20_000 });
+    scene.cluster.setPods(CART, [...podsOn(5, 1, 2), ...podsOn(1, 3)]);
+    await scene.run(laterMs);
+    scene.network.fail(onNodes(3));
+    await expectLeft(scene, "10.1.3.1", 6_000);
+  });
+}
+
+test("clients leave the new pod of another namespace on a node that is already blamed", async () => {
+  await using scene = await startScene({ ...THREE, cart: [] });
+  scene.network.fail(onNodes(3));
+  await scene.run(15_000);
+  scene.cluster.setPods(CART, THREE.cart);
+  await expectLeft(scene, "10.1.3.1", 6_000);
+  assert.ok(scene.reached().includes("10.1.1.1"));
+});
+
+test("status warns of a service's only pod on a broken node, also after new pods have started elsewhere", async () => {
+  await using scene = await startScene({ cart: podsOn(1, 3), web: podsOn(2, 1, 2) });
+  scene.network.fail(onNodes(3));
+  for (const pods of [podsOn(1, 3), THREE.cart]) {
+    scene.cluster.setPods(CART, pods);
+    await scene.run(30_000);
+    assert.deepEqual(await scene.listProblems(), [`warning EndpointsSilent ${CART}`]);
+  }
+});
+
+for (const [downMs, upMs] of [
+  [1_000, 500],
+  [1_500, 500],
+  [1_500, 1_500],
+] as const) {
+  test(`clients leave a broken node while another node is down for ${downMs} ms in every ${downMs + upMs} ms`, async () => {
+    await using scene = await startScene({ cart: podsOn(1, 1, 2, 3, 4, 5), web: podsOn(2, 1, 2, 3, 4, 5) });
+    scene.network.fail((address) => onNodes(5)(address) && scene.clock.now() % (downMs + upMs) < downMs);
+    await scene.run(ENDPOINT_MS);
+    scene.network.fail(onNodes(3));
+    await expectLeft(scene, "10.1.3.1");
+  });
+}

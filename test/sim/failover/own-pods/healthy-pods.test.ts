@@ -1,0 +1,148 @@
+/** Healthy local pods keep their traffic, although the daemon's handshakes with them time out. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { among } from "../../../health/world.ts";
+import { CART, EAST } from "../../../resolve/builders.ts";
+import { addNodes, expectAtHome, isLocal, onNodes, podsOn, startScene, WEB } from "./local-layout.ts";
+import { ENDPOINT_MS, podAt } from "./own-scene.ts";
+
+const THREE = { cart: podsOn(1, 1, 2, 3), web: podsOn(2, 1, 2, 3) };
+const FIVE = { cart: podsOn(1, 1, 2, 3, 4, 5), web: podsOn(2, 1, 2, 3, 4, 5) };
+
+test("pods that a drain has moved keep their traffic if an old policy reaches them late", async () => {
+  const [cart, web, newCart, newWeb] = [podsOn(1, 3), podsOn(2, 3), podsOn(1, 4), podsOn(2, 4)];
+  await using scene = await startScene({
+    cart,
+    web,
+    api: podsOn(3, 1, 2),
+    prepare: ({ network }) => network.fail(among([...cart, ...web])),
+  });
+  scene.cluster.setPods(CART, newCart);
+  scene.cluster.setPods(WEB, newWeb);
+  await scene.run(1_000);
+  scene.network.fail(among([...newCart, ...newWeb]));
+  await expectAtHome(scene, newCart);
+  assert.deepEqual(await scene.listProblems(), []);
+});
+
+test("new pods keep their traffic if an old policy for their version reaches them late", async () => {
+  const [v1, v2, newV2] = [podsOn(1, 1, 2, 3), podsOn(2, 1, 2, 3), podsOn(3, 1, 2, 3)];
+  await using scene = await startScene({
+    cart: [...v1, ...v2],
+    prepare: ({ network }) => network.fail(among(v2)),
+  });
+  scene.cluster.setPods(CART, [...v1, ...newV2]);
+  await scene.run(1_000);
+  scene.network.fail(among(newV2));
+  await expectAtHome(scene, [...v1, ...newV2]);
+  assert.deepEqual(await scene.listProblems(), []);
+});
+
+test("pods keep their traffic if a new policy selects two of three", async () => {
+  await using scene = await startScene(THREE);
+  scene.network.fail(among(THREE.cart.slice(1)));
+  await expectAtHome(scene, THREE.cart);
+});
+
+for (const [what, result, web, canary] of [
+  ["that drops", "timedOut", THREE.web, podsOn(7, 1)],
+  ["that rejects", "rejected", THREE.web, podsOn(7, 1)],
+  ["for pods that are alone on their nodes", "timedOut", podsOn(2, 4, 5, 6, 7, 8, 9, 10), podsOn(7, 4)],
+] as const) {
+  test(`a canary takes no traffic from the stable pods under a policy ${what}`, async () => {
+    const all = [...THREE.cart, ...canary];
+    await using scene = await startScene({ cart: THREE.cart, web });
+    scene.network.fail(among(THREE.cart), result);
+    await scene.run(15_000);
+    scene.cluster.setPods(CART, all);
+    await scene.run(1_000);
+    await expectAtHome(scene, all, 30_000);
+  });
+}
+
+test("a pod that stalls now and then keeps its traffic", async () => {
+  await using scene = await startScene(FIVE);
+  for (let round = 0; round < 3; round += 1) {
+    const endStall = scene.network.fail(among(FIVE.cart.slice(1, 2)));
+    await expectAtHome(scene, FIVE.cart, 6_000);
+    endStall();
+    await expectAtHome(scene, FIVE.cart, 14_000);
+  }
+});
+
+test("no node is blamed after the leader's node was cut off for a moment", async () => {
+  for (let downMs = 5_000; downMs <= 12_000; downMs += 1_500) {
+    await using scene = await startScene({ ...FIVE, ageMs: 30_000 });
+    const repair = scene.network.fail(onNodes(2, 3, 4, 5));
+    await expectAtHome(scene, FIVE.cart, downMs);
+    repair();
+    await expectAtHome(scene, FIVE.cart, ENDPOINT_MS);
+  }
+});
+
+test("a pod with hostNetwork keeps its traffic on a node whose pod network is broken, and explain does not blame it", async () => {
+  const cart = [podAt("192.168.3.1")];
+  await using scene = await startScene({
+    ...THREE,
+    cart,
+    api: podsOn(3, 1, 2, 3),
+    prepare: (each) => addNodes(each, 3),
+  });
+  scene.network.fail(onNodes(3));
+  await expectAtHome(scene, cart);
+  assert.deepEqual(scene.reached(WEB), ["10.1.1.2", "10.1.2.2"]);
+  assert.equal(scene.daemon.pipeline.health.coverageOf(CART, EAST).hasFailedPods, undefined);
+});
+
+for (const [what, isBlocked] of [
+  ["all nodes", isLocal],
+  ["all nodes but the leader's", onNodes(2, 3, 4, 5)],
+] as const) {
+  test(`two nodes get their traffic back once a policy that reached them early applies to ${what}`, async () => {
+    await using scene = await startScene(FIVE);
+    scene.network.fail(onNodes(4, 5));
+    await scene.run(12_000);
+    assert.ok(!scene.reached().includes("10.1.5.1"));
+    scene.network.fail(isBlocked);
+    await scene.run(ENDPOINT_MS);
+    await expectAtHome(scene, FIVE.cart, ENDPOINT_MS);
+    await scene.restart();
+    await expectAtHome(scene, FIVE.cart, ENDPOINT_MS);
+  });
+}
+
+for (const [what, refusing] of [
+  ["all pods", THREE.cart],
+  ["one pod", THREE.cart.slice(2)],
+] as const) {
+  test(`a new policy that hides the repair of ${what} does not keep traffic away`, async () => {
+    await using scene = await startScene(THREE);
+    const repair = scene.network.fail(among(refusing), "refused");
+    await scene.run(ENDPOINT_MS);
+    assert.ok(!scene.reached().includes("10.1.3.1"));
+    repair();
+    scene.network.fail(among(THREE.cart));
+    await scene.run(90_000);
+    await expectAtHome(scene, THREE.cart, 1_000);
+    await scene.restart();
+    await expectAtHome(scene, THREE.cart, ENDPOINT_MS);
+  });
+}
+
+test("new pods that refuse until a policy applies to them get traffic", async () => {
+  await using scene = await startScene(THREE);
+  scene.network.fail(among(THREE.cart));
+  await scene.run(15_000);
+  let pods = THREE.cart;
+  for (const [at, pod] of podsOn(3, 1, 2, 3).entries()) {
+    const listen = scene.network.fail(among([pod]), "refused");
+    pods = pods.with(at, pod);
+    scene.cluster.setPods(CART, pods);
+    await scene.run(3_000);
+    listen();
+    scene.network.fail(among([pod]));
+    await scene.run(10_000);
+  }
+  await scene.run(30_000);
+  await expectAtHome(scene, pods, ENDPOINT_MS);
+});

@@ -1,0 +1,165 @@
+/** What `status` reports about local pods. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
+import type { HostPort } from "../../../../src/model/network/host-port.ts";
+import { ATTACH_ANNOTATION, ATTACH_MODE_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
+import { adviceOf } from "../../../../src/problems/next-step.ts";
+import type { JsonObject } from "../../../../src/text/json.ts";
+import { among } from "../../../health/world.ts";
+import { CART, EAST, HTTP } from "../../../resolve/builders.ts";
+import { seededRandom } from "../../world/random.ts";
+import { expectAtHome, listOwnPodProblems, onNodes, podsOn, startScene, WEB } from "./local-layout.ts";
+import { ENDPOINT_MS, OwnScene } from "./own-scene.ts";
+
+const THREE = { cart: podsOn(1, 1, 2, 3), web: podsOn(2, 1, 2, 3) };
+const ATTACHED = { [ATTACH_ANNOTATION]: "cart" };
+const FAILED_PODS = `warning EndpointsUnreachable ${EAST}`;
+
+test("a single silent pod keeps its traffic, and a warning names it and both causes until it responds", async () => {
+  await using scene = await startScene(THREE);
+  const repair = scene.network.fail(among(THREE.cart.slice(2)));
+  await expectAtHome(scene, THREE.cart);
+  assert.deepEqual(await scene.listProblems(), [`warning EndpointsSilent ${CART}`]);
+  const [problem] = listOwnPodProblems(scene);
+  assert.match(problem!.message, /10\.1\.3\.1:8080 .*NetworkPolicy .*readiness probe/);
+  assert.match(adviceOf(problem!), /its own egress policy/);
+  assert.doesNotMatch(adviceOf(problem!), /delete|masquerading/);
+  repair();
+  await scene.run(5_000);
+  assert.deepEqual(await scene.listProblems(), []);
+});
+
+test("the warning about a broken node ends when its pods are gone, and new pods there get no traffic", async () => {
+  await using scene = await startScene({ cart: THREE.cart });
+  scene.network.fail(onNodes(3));
+  await scene.run(ENDPOINT_MS);
+  assert.deepEqual(await scene.listProblems(), [FAILED_PODS]);
+  scene.cluster.setPods(CART, podsOn(1, 1, 2, 4));
+  await scene.run(2_000);
+  assert.deepEqual(await scene.listProblems(), []);
+  scene.cluster.setPods(CART, [...podsOn(1, 1, 2, 4), ...podsOn(2, 3)]);
+  await scene.run(2_000);
+  assert.deepEqual(
+    [scene.reached().includes("10.1.3.2"), await scene.listProblems()],
+    [false, [FAILED_PODS]],
+  );
+});
+
+test("timeouts of a node are not critical for an attached Service, and no message advises deleting its pods", async () => {
+  await using scene = await startScene({
+    ...THREE,
+    prepare: ({ cluster }) => cluster.annotate("cart", ATTACHED),
+  });
+  scene.network.fail(onNodes(3));
+  await scene.run(ENDPOINT_MS);
+  assert.deepEqual(await scene.listProblems(), [`warning EndpointsSilent Service ${CART}`, FAILED_PODS]);
+  for (const { message } of (await scene.readOutputs()).problems) assert.doesNotMatch(message, /delete/);
+});
+
+test("timeouts of a node are not critical for a service that has all its pods there", async () => {
+  await using scene = await startScene({ ...THREE, web: podsOn(2, 3) });
+  scene.network.fail(onNodes(3));
+  await scene.run(ENDPOINT_MS);
+  assert.deepEqual(await scene.listProblems(), [
+    `warning EndpointsSilent ${WEB}`,
+    FAILED_PODS,
+    `warning LastResort ${WEB}`,
+  ]);
+});
+
+test("timeouts of a node are not critical if the limit for overloads keeps some of its pods in use", async () => {
+  const crowded = [1, 2, 3, 4, 5].flatMap((number) => podsOn(number, 3));
+  await using scene = await startScene({ cart: [...podsOn(1, 1, 2), ...crowded] });
+  scene.network.fail((address) => onNodes(3)(address) && address.port === 8080);
+  await scene.run(ENDPOINT_MS);
+  assert.equal(scene.reached().filter((host) => onNodes(3)({ host, port: 8080 })).length, 1);
+  assert.deepEqual(await scene.listProblems(), [FAILED_PODS]);
+});
+
+const ELECTED_PORT = 2888;
+const isFollowerPort = ({ host, port }: HostPort): boolean => port === ELECTED_PORT && host !== "10.1.1.1";
+
+/** Three pods, of which only the first listens at the second port. */
+async function startEnsemble(
+  isHeadless: boolean,
+  annotations: JsonObject,
+  spec: JsonObject = {},
+): Promise<OwnScene> {
+  const elected = {
+    name: "follower",
+    protocol: "TCP",
+    port: ELECTED_PORT,
+    targetPort: ELECTED_PORT,
+  } as const;
+  const scene = new OwnScene(seededRandom("ensemble"), DEFAULT_RULES, [
+    { ...HTTP, targetPort: 8080 },
+    elected,
+  ]);
+  scene.network.fail(isFollowerPort, "refused");
+  scene.cluster.serve(CART, isHeadless);
+  scene.cluster.annotate("cart", annotations, { ipFamilies: ["IPv4"], ...spec });
+  scene.cluster.setPods(
+    CART,
+    THREE.cart.map((pod, at) => ({ ...pod, hostname: `zk-${at}` })),
+  );
+  await scene.restart();
+  return scene;
+}
+
+for (const [what, isHeadless, annotations, spec] of [
+  ["a Service", false, {}, {}],
+  ["an attached Service", false, ATTACHED, {}],
+  ["a node-local Service", false, {}, { internalTrafficPolicy: "Local" }],
+  ["a headless Service", true, {}, {}],
+  [
+    "a headless Service that is attached local-first",
+    true,
+    { ...ATTACHED, [ATTACH_MODE_ANNOTATION]: "local-first" },
+    {},
+  ],
+  [
+    "a headless Service that is attached with all pods",
+    true,
+    { ...ATTACHED, [ATTACH_MODE_ANNOTATION]: "all-pods" },
+    {},
+  ],
+] as const) {
+  test(`a port at which only the elected pod listens is ${isHeadless ? "information" : "a warning"} for ${what}, also after a restart`, async () => {
+    await using scene = await startEnsemble(isHeadless, annotations, spec);
+    const expected = isHeadless ? [] : [`warning EndpointsUnreachable ${CART}`];
+    await scene.run(ENDPOINT_MS);
+    assert.deepEqual(await scene.listProblems(), expected);
+    await scene.restart();
+    for (let second = 0; second < 6; second += 1) {
+      await scene.run(1_000);
+      assert.deepEqual(await scene.listProblems(), expected);
+    }
+    const [problem] = listOwnPodProblems(scene);
+    assert.match(problem!.message, /10\.1\.2\.1:2888.*10\.1\.3\.1:2888/);
+    assert.match(adviceOf(problem!), /elected pod.*causeway\.dev\/handshakes=off/);
+  });
+}
+
+for (const [what, isRefusing] of [
+  ["no pod accepts at that port any more", ({ port }: HostPort) => port === ELECTED_PORT],
+  ["a pod refuses at all its ports", onNodes(3)],
+] as const) {
+  test(`refusals of an attached ensemble are critical if ${what}`, async () => {
+    await using scene = await startEnsemble(false, ATTACHED);
+    await scene.run(ENDPOINT_MS);
+    scene.network.fail(isRefusing, "refused");
+    await scene.run(ENDPOINT_MS);
+    assert.ok((await scene.listProblems()).includes(`critical FailedEndpointsInUse Service ${CART}`));
+  });
+}
+
+test("refusals of an attached Service are critical if the pod's other port has never accepted", async () => {
+  await using scene = await startEnsemble(false, ATTACHED);
+  scene.network.fail(({ port }) => port === ELECTED_PORT, "refused");
+  await scene.restart();
+  await scene.run(ENDPOINT_MS);
+  scene.network.fail(onNodes(3), "refused");
+  await scene.run(ENDPOINT_MS);
+  assert.ok((await scene.listProblems()).includes(`critical FailedEndpointsInUse Service ${CART}`));
+});
