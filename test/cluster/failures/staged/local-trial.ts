@@ -105,6 +105,11 @@ export class LocalTrial {
     await Promise.all(removals);
   }
 
+  /** Adds a local pod on the client's node. */
+  async addPod(): Promise<void> {
+    this.pods = [...this.pods, ...(await this.#startPods([this.clientPod.node], SHOP_POD))];
+  }
+
   #statsOf(target: string, sinceMs: number): TrafficStats {
     return this.#traffic.stats(target, sinceMs, this.#stage.server);
   }
