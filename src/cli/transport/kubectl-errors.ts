@@ -17,11 +17,17 @@ const STATUS_BY_REASON: ReadonlyMap<string, number> = new Map([
  * @see https://www.rfc-editor.org/rfc/rfc9113#section-8.7
  */
 const NOT_PROCESSED = /http2: Transport: cannot retry err \[[^\]]*(GOAWAY|REFUSED_STREAM|conn not usable)/;
+/**
+ * net/http reports this if it would repeat a request, as when a GOAWAY has left no usable connection, and the body is closed. It
+ * repeats a request that is not idempotent only if none of it was sent (`shouldRetryRequest` in net/http/transport.go).
+ */
+const NOT_SENT = "net/http: cannot rewind body after connection loss";
 const CONNECTION_CUT = /connection reset|broken pipe|\bEOF\b|GOAWAY|stream error/;
 
 /** Whether the server has certainly not carried out a failed request, so that it can be repeated even if it is a creation. */
 export function wasNotProcessed(error: unknown): boolean {
-  return NOT_PROCESSED.test(causeOf(error));
+  const cause = causeOf(error);
+  return NOT_PROCESSED.test(cause) || cause.includes(NOT_SENT);
 }
 
 /** Whether the server was reached, and has then closed the connection or the stream. */

@@ -9,9 +9,10 @@ import type { ApiRequest } from "../../../src/kubernetes/client/client.ts";
 import { fields } from "../../../src/text/json.ts";
 
 /** What `kubectl proxy` reports if it gets a GOAWAY for a request with a body. It repeats the other requests itself. */
-const GOAWAY =
-  "http2: Transport: cannot retry err [http2: Transport received Server's graceful shutdown GOAWAY] after Request.Body was written; define Request.GetBody to avoid this error";
-const GOAWAYS_IN_A_ROW = 2;
+const GOAWAYS = [
+  "http2: Transport: cannot retry err [http2: Transport received Server's graceful shutdown GOAWAY] after Request.Body was written; define Request.GetBody to avoid this error",
+  "net/http: cannot rewind body after connection loss",
+];
 
 const realRequest = Reflect.get(KubectlTransport.prototype, "request");
 
@@ -31,7 +32,8 @@ export function addGateway(t: TestContext): void {
     const answer = async (request: ApiRequest): Promise<readonly [status: number, content: string]> => {
       const key = JSON.stringify(request);
       attempts.set(key, (attempts.get(key) ?? 0) + 1);
-      if (request.body !== undefined && attempts.get(key)! <= GOAWAYS_IN_A_ROW) return [500, GOAWAY];
+      const goAway = GOAWAYS[attempts.get(key)! - 1];
+      if (request.body !== undefined && goAway !== undefined) return [500, goAway];
       const { status, body } = await sendToCluster.call(transport, request);
       return [status, JSON.stringify(lacksObjects(request) ? { ...fields(body), rows: [] } : body)];
     };
