@@ -90,8 +90,9 @@ export function judgeClusterDns(
     details: steps.flatMap((step) => step.trimEnd().split("\n")),
     ...remedy,
   });
-  // An answered query outweighs settings that this command does not understand.
-  const isExplained = isVerified(forwarding) && lacksNames && !missingZones.some(isReverseZone);
+  // An answered query outweighs settings that this command does not understand, unless CoreDNS has answered it itself.
+  const isProven = isVerified(forwarding) && plan.locallyAnsweredZones.length === 0;
+  const isExplained = isProven && lacksNames && !missingZones.some(isReverseZone);
   if (instructions.length > 0 && !isExplained)
     return warn(
       missing === ""

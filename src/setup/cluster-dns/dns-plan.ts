@@ -38,6 +38,8 @@ export interface DnsPlan {
   /** What else must be true for a correct configuration to take effect. The objects do not show whether it is. */
   readonly requirements: readonly string[];
   readonly outdatedBlocks: readonly OutdatedBlock[];
+  /** The zones that CoreDNS answers itself. Its SOA record equals the daemon's, so the daemon's check passes without forwarding. */
+  readonly locallyAnsweredZones: readonly string[];
   /** The address that pods query, if it is neither a Service nor a node cache. The plan is then for the usual server. */
   readonly unknownResolver?: string | undefined;
 }
@@ -49,6 +51,7 @@ export const NOTHING_TO_DO: DnsPlan = {
   warnings: [],
   requirements: [],
   outdatedBlocks: [],
+  locallyAnsweredZones: [],
 };
 export const MANUAL = "see deploy/manual/reference/dns.md";
 export const UPDATE_STEP = "In that block, replace force_tcp by prefer_udp";

@@ -37,6 +37,7 @@ import {
   upstreamsOf,
 } from "./server-blocks.ts";
 import { applyEdits, type Edit } from "./text-edits.ts";
+import { claimInstruction, findClaim, isAnsweredLocally } from "./zone-claims.ts";
 
 interface FileEdit extends Edit {
   readonly file: ConfigFile;
@@ -65,9 +66,20 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
     };
   const { main, port } = listener;
   const own = recognised.filter((block) => !isForOtherPort(block, others, port));
+  const servingBlock = (blocks: readonly ServerBlock[], zone: string) =>
+    findServingBlock(listeningWith(main, blocks), zone, port);
   const isForwarded = (blocks: readonly ServerBlock[], zone: string) =>
-    forwardsTo(findServingBlock(listeningWith(main, blocks), zone, port), zone, wanted.address);
-  const missingZones = allZones.filter((zone) => !isForwarded(configuration.blocks, zone));
+    forwardsTo(servingBlock(blocks, zone), zone, wanted.address);
+  // CoreDNS does not start with a second block for a zone and port.
+  const hasOtherBlock = (zone: string) =>
+    others.some(({ addresses }) => addresses.some((each) => each.port === port && each.zone === zone));
+  // A zone that Causeway's block has already stays there.
+  const claims = wanted.zones
+    .filter((zone) => !own.some(({ addresses }) => addresses.some((each) => each.zone === zone)))
+    .filter((zone) => !hasOtherBlock(zone))
+    .flatMap((zone) => findClaim(servingBlock(others, zone), zone, wanted.address) ?? []);
+  const isClaimed = (zone: string) => claims.some((claim) => claim.zone === zone);
+  const missingZones = allZones.filter((zone) => isClaimed(zone) || !isForwarded(configuration.blocks, zone));
   // A tag with another major version is a vendor's own number.
   const version = /:v?(1\.\d+\.\d+)/.exec(server.image)?.[1] ?? OLDEST_VERSION;
   if (isBefore(version, OLDEST_VERSION)) {
@@ -77,18 +89,15 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
 
   const target = own[0]?.file ?? configuration.importedFile ?? main.file;
   const separate = separateReverseZones(wanted);
-  // CoreDNS does not start with a second block for a zone and port.
-  const isTaken = (zone: string) =>
-    others.some(({ addresses }) => addresses.some((each) => each.port === port && each.zone === zone));
   const zones = [...wanted.zones, ...separate.zones].filter(
-    (zone) => !isTaken(zone) && (own.length > 0 || missingZones.includes(zone)),
+    (zone) => !hasOtherBlock(zone) && !isClaimed(zone) && (own.length > 0 || missingZones.includes(zone)),
   );
   // Gardener may copy the block into its node cache, which has an older CoreDNS and can be turned on at any time.
   const template = templateFor(isGardener(main.file.configMap) ? OLDEST_VERSION : version);
   const block = { template, zones, port, binds: named(main.directives, "bind"), address: wanted.address };
   const changes = toChanges(editBlocks(own, block, target));
   const conflicts = [...wanted.zones.flatMap((zone) => [zone, `svc.${zone}`]), ...separate.zones]
-    .filter((zone) => isTaken(zone) && !isForwarded(others, zone))
+    .filter((zone) => hasOtherBlock(zone) && !isForwarded(others, zone))
     .map(
       (zone) =>
         `CoreDNS has another server block for ${zone}. Make it forward to ${wanted.address}: ${MANUAL}`,
@@ -98,7 +107,10 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
   const plan = {
     missingZones,
     changes,
-    instructions: [...conflicts, ...separate.instructions],
+    instructions: [...conflicts, ...claims.map(claimInstruction), ...separate.instructions],
+    locallyAnsweredZones: wanted.zones
+      .filter((zone) => missingZones.includes(zone) && !zones.includes(zone))
+      .filter((zone) => isAnsweredLocally(servingBlock(others, zone), zone)),
     warnings: changes.flatMap((change) => revertWarnings(change, block, isKubespray, configuration.userFile)),
     requirements: [
       ...reloadRequirements(server, configuration, main, wanted),

@@ -43,7 +43,8 @@ test("judgeClusterDns passes only after a query was answered", async () => {
 });
 
 test("judgeClusterDns is critical for a missing block or an old address, before CoreDNS has loaded it", async () => {
-  for (const corefile of [mainBlock(), forwardingTo("10.96.0.99")])
+  const outdated = "clusterset.local:53 {\n forward . 10.96.0.99 {\n prefer_udp\n expire 9s\n }\n}\n";
+  for (const corefile of [mainBlock(), mainBlock() + outdated])
     assert.match(
       await judge(coreDns(corefile), "verified"),
       /^critical: CoreDNS does not forward clusterset\.local/,
@@ -57,4 +58,12 @@ test("judgeClusterDns warns of reverse ranges that are not forwarded", async () 
       await judge([...objects, settings], "verified"),
       /^warning: .* 0\.1\.10\.in-addr\.arpa, .* and 125 more/,
     );
+});
+
+test("judgeClusterDns does not take the answers of CoreDNS's own plugin for those of the daemon", async () => {
+  for (const corefile of [
+    mainBlock(".:53", "multicluster clusterset.local"),
+    `${mainBlock()}clusterset.local:53 {\n multicluster\n}\n`,
+  ])
+    assert.match(await judge(coreDns(corefile), "verified"), /^warning: found no setting/);
 });

@@ -138,3 +138,28 @@ test("the daemon's check notices a dead address although CoreDNS still serves th
   const { answers } = await queryDns({ server, transport: "udp", name: CART, type: "A", timeoutMs: 30_000 });
   assert.equal(answers.length, 1);
 });
+
+test("another plugin keeps the zone after install, until the printed step is taken", async () => {
+  const server = { host: "127.0.0.1", port: 53 };
+  const other = `    hosts /dev/null ${ZONE} {\n        10.9.9.9 ${CART}\n    }\n`;
+  const cluster = new DnsObjects(coreDns(mainBlock(".:53", other.trim())));
+  const { instructions } = await cluster.install();
+  await using _daemon = await startDaemon();
+  {
+    await using _ = await startCoreDns(filesOf(cluster, "coredns"), server);
+    const { answers } = await queryDns({
+      server,
+      transport: "udp",
+      name: CART,
+      type: "A",
+      timeoutMs: 30_000,
+    });
+    assert.equal(answers[0]?.address, "10.9.9.9");
+  }
+  assert.match(instructions.join(), /remove that directive with its options, and repeat the command/);
+  const files = cluster.filesOf("coredns");
+  files.Corefile = files.Corefile!.replace(other, "");
+  await cluster.install();
+  await using _ = await startCoreDns(filesOf(cluster, "coredns"), server);
+  await assertForwards(server);
+});

@@ -1,0 +1,78 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type { ConfigMap } from "../../../src/setup/object-types.ts";
+import { OLD_CA } from "./authorities.ts";
+import { MemoryCluster } from "./memory-cluster.ts";
+
+const INSTALL = "install --image=causeway:1 --no-wait";
+const COREDNS = "ConfigMap/coredns";
+const DAEMON = "192.0.2.53";
+const TO_DAEMON = `forward clusterset.local ${DAEMON}`;
+const WHOLE = "that directive with its options";
+
+function withDirectives(t: TestContext, directives: string): MemoryCluster {
+  const east = new MemoryCluster(t);
+  east.put("Service/causeway-dns", { spec: { clusterIP: DAEMON } });
+  east.put(COREDNS, {
+    metadata: { namespace: "kube-system" },
+    data: { Corefile: `.:53 {\n${directives}\nforward . /etc/resolv.conf\nreload\n}\n` },
+  });
+  return east;
+}
+
+function corefileOf(east: MemoryCluster): string {
+  return (east.objects.get(COREDNS) as ConfigMap).data!.Corefile!;
+}
+
+for (const [directives, removed] of [
+  ["multicluster clusterset.local", WHOLE],
+  ["kubernetes cluster.local ClusterSet.local.", "the zone from it"],
+  [
+    "kubernetes cluster.local clusterset.local {\nmulticluster clusterset.local\n}",
+    "the zone and the option multicluster from it",
+  ],
+  [`multicluster clusterset.local\n${TO_DAEMON}`, WHOLE],
+  ["template IN A svc.clusterset.local", WHOLE],
+  ["hosts /etc/hosts corp.example clusterset.local", "the zone from it"],
+  ["file db.zone clusterset.local", WHOLE],
+  ["forward clusterset.local 192.0.2.99", WHOLE],
+] as const)
+  test(`install reports a conflict, and leaves the zone to ${JSON.stringify(directives)}`, async (t) => {
+    const east = withDirectives(t, directives);
+    const before = corefileOf(east);
+    const conflict = `! CoreDNS already serves clusterset.local with "${directives.split(" ")[0]} … remove ${removed}, and repeat …`;
+    await east.expect(INSTALL, 0, "…", conflict, "…");
+    assert.equal(corefileOf(east), before);
+  });
+
+for (const [directives, isAdded] of [
+  ["hosts {\nfallthrough\n}", true],
+  ["template IN A corp.example", true],
+  ["file clusterset.local corp.example", true],
+  ["forward local 192.0.2.99", true],
+  [TO_DAEMON, false],
+  [`hosts /etc/hosts clusterset.local {\nfallthrough\n}\n${TO_DAEMON}`, false],
+] as const)
+  test(`install sees no conflict in ${JSON.stringify(directives)}`, async (t) => {
+    const east = withDirectives(t, directives);
+    assert.doesNotMatch(await east.expect(INSTALL, 0, "…"), /^!/m);
+    assert.equal(corefileOf(east).includes("BEGIN causeway"), isAdded);
+  });
+
+test("a repeated install keeps its block beside a plugin that names the zone", async (t) => {
+  const east = withDirectives(t, "errors");
+  await east.expect(INSTALL, 0, "…");
+  const Corefile = corefileOf(east).replace("errors", "multicluster clusterset.local");
+  east.put(COREDNS, { data: { Corefile } });
+  assert.doesNotMatch(await east.expect(INSTALL, 0, "…"), /^!/m);
+  assert.equal(corefileOf(east), Corefile);
+});
+
+test("install does not confirm the forwarding while CoreDNS answers the daemon's check itself", async (t) => {
+  const east = withDirectives(t, "multicluster clusterset.local");
+  east.put("ClusterSetMember/east", { status: { trustBundle: OLD_CA.pem } });
+  const forwarding = [{ zone: "clusterset.local", state: "verified", servers: [] }];
+  east.responses.set("/status", { dns: { zones: [], forwarding } });
+  const output = await east.expect("install --image=causeway:1", 0, "…", "! CoreDNS already serves …", "…");
+  assert.doesNotMatch(output, /reached the daemon/);
+});
