@@ -49,9 +49,12 @@ export async function whyTooMuchLoad(
     return isDeclined ? "you declined" : undefined;
   }
   if (above(maxLoad).length > 0) return `the load would exceed --max-load ${maxLoad}`;
-  const isUnknown =
-    forecasts.some(({ error }) => error !== undefined) || changes.some(({ load }) => load === undefined);
-  return isUnknown
-    ? "--max-load cannot be checked, because a daemon does not answer or is too old"
-    : undefined;
+  const unknown = forecasts.map(whyLoadIsUnknown).find((why) => why !== undefined);
+  return unknown && `--max-load cannot be checked, because ${unknown}`;
+}
+
+function whyLoadIsUnknown(answer: Answer<{ readonly forecast: Forecast }>): string | undefined {
+  if (answer.error !== undefined) return `${answer.context} has made no forecast`;
+  const change = listChanges(answer.forecast).find(({ load }) => load === undefined);
+  return change && `the daemon in ${answer.context} reports no load for ${change.name}`;
 }
