@@ -96,8 +96,13 @@ function planReplacement(
 ): Member["spec"] {
   const trusted = findMember(here, cluster)?.spec?.trustBundle;
   if (trusted === undefined) return {};
-  const keys = typeof parseTrustBundle(trusted) === "string" ? [] : fingerprints(trusted);
+  const parsed = parseTrustBundle(trusted);
+  const keys = typeof parsed === "string" ? [] : fingerprints(trusted);
   if (fingerprints(trustBundle).some((key) => keys.includes(key))) return {};
+  if (!isReplaceAllowed && typeof parsed === "string")
+    throw usageError(
+      `In context "${here.context}", spec.trustBundle of ClusterSetMember ${cluster} ${parsed}. To replace it, repeat the command with --replace`,
+    );
   if (!isReplaceAllowed)
     throw usageError(
       `Context "${here.context}" trusts another CA for cluster "${cluster}". If that cluster was rebuilt or its CA replaced, repeat the command with --replace`,

@@ -63,13 +63,23 @@ export const command: Command = defineCommand({
     "http-port": { type: "string", default: "8300" },
   },
   isChanging: ({ fix }) => fix !== undefined,
+  unused: [
+    { names: ["yes"], when: "without --fix", applies: ({ fix }) => fix === undefined },
+    { names: ["http-port"], when: "without --in-cluster", applies: (values) => !values["in-cluster"] },
+    {
+      names: ["context", "contexts", "all-contexts", "kubeconfig", "status-port"],
+      when: "with --in-cluster",
+      applies: (values) => values["in-cluster"] === true,
+    },
+  ],
   async run(session, values) {
     const groups = parseChoices("--only", values.only, GROUPS);
     const failOn = parseChoice("--fail-on", values["fail-on"], ["warning", "critical"]);
     const httpPort = parsePort("--http-port", values["http-port"]);
     const isInPod = values["in-cluster"];
-    if (isInPod && (process.env.KUBERNETES_SERVICE_HOST === undefined || values.fix !== undefined))
-      throw usageError("--in-cluster works only in a pod, and without --fix");
+    if (isInPod && values.fix !== undefined) throw usageError("--in-cluster cannot be combined with --fix");
+    if (isInPod && process.env.KUBERNETES_SERVICE_HOST === undefined)
+      throw usageError("--in-cluster works only in a pod: the variable KUBERNETES_SERVICE_HOST is not set");
     if (values.force && values.fix === undefined) throw usageError("--force needs --fix");
     const fix = values.fix === undefined ? undefined : await openFix(session, values.fix, values);
     await fix?.run();

@@ -1,3 +1,6 @@
+import { existsSync } from "node:fs";
+import { delimiter } from "node:path";
+import { kubeconfigFiles } from "../../kubernetes/client/kubeconfig.ts";
 import { ApiError } from "../../setup/api-error.ts";
 import { CommandError, usageError } from "../../setup/usage-error.ts";
 import { fields, textOrNone } from "../../text/json.ts";
@@ -17,6 +20,7 @@ import { findServiceNamespace, parseDurationMs, parseNames, parseNamespace, pars
 import type { Health } from "./health.ts";
 import { FORMATS, Printer } from "./printer.ts";
 import { DEFAULT_STATUS_PORT, oneLine, Session, type SessionOptions } from "./session.ts";
+import { MARKS, noEffectLine } from "./text.ts";
 
 export interface Command {
   readonly help: string;
@@ -38,6 +42,15 @@ export interface Operand {
   readonly completion?: readonly string[] | "clusters" | "services" | "files";
 }
 
+/** Options that have no effect in one situation. They stay accepted, because scripts may pass them. */
+interface UnusedOptions<Declared extends Options> {
+  readonly names: readonly ((keyof Declared & string) | keyof typeof COMMON_OPTIONS)[];
+  /** The end of the sentence "--NAME has no effect …". */
+  readonly when: string;
+  /** Default: in every run of the command. */
+  readonly applies?: (values: Values<Declared>) => boolean;
+}
+
 interface CommandSpec<Declared extends Options> {
   /** Selects the exit statuses. Default: `report`. */
   readonly kind?: CommandKind;
@@ -50,6 +63,8 @@ interface CommandSpec<Declared extends Options> {
   readonly operand?: Operand;
   /** Whether the command changes something in the clusters. Default: whether it has the option `--dry-run`. */
   readonly isChanging?: (values: Values<Declared>) => boolean;
+  /** The user gets a notice for each of these options that is given. */
+  readonly unused?: readonly UnusedOptions<Declared>[];
   /** The message after Ctrl-C. A command that changes something says here how to go on. */
   readonly interrupted?: string;
   /** Default of `--timeout`. */
@@ -97,10 +112,13 @@ export function defineCommand<const Declared extends Options>(spec: CommandSpec<
     let hasManyContexts = false;
     try {
       const { values, operands, common, output, given } = parse(args);
+      const isChanging = spec.isChanging?.(values) ?? "dry-run" in options;
+      output.error(...unusedOptionLines(spec, values));
+      if (isChanging && common.kubeconfig === "") output.error(emptyKubeconfigLine());
       using _ = setKubeconfigVariable(given.kubeconfig);
       const contexts = await selectContexts(given, common["all-contexts"]);
       hasManyContexts = contexts.length > 1;
-      if (given.patterns && (spec.isChanging?.(values) ?? "dry-run" in options))
+      if (given.patterns && isChanging)
         output.error(
           `Contexts that match ${given.patterns.join(",")}:`,
           ...contexts.map((each) => `  ${each}`),
@@ -125,6 +143,23 @@ export function defineCommand<const Declared extends Options>(spec: CommandSpec<
   };
   const help = `${spec.help}\n\n${commonHelp(spec)}\n\n${EXIT_STATUS_HELP[kind]}`;
   return { help, options, operand, parse, run };
+}
+
+function unusedOptionLines<Declared extends Options>(
+  { unused = [], options }: CommandSpec<Declared>,
+  values: Values<Declared>,
+): readonly string[] {
+  const isGiven = (name: string) => values[name] !== false && values[name] !== options[name]?.default;
+  return unused
+    .filter(({ applies }) => applies?.(values) ?? true)
+    .flatMap(({ names, when }) => names.filter(isGiven).map((name) => noEffectLine(name, when)));
+}
+
+/** As in kubectl, an empty `--kubeconfig` selects the default. Its usual cause is a variable that a script has not set. */
+function emptyKubeconfigLine(): string {
+  const files = kubeconfigFiles(process.env).filter(existsSync);
+  const source = files.length === 0 ? "the default credentials" : files.join(delimiter);
+  return `${MARKS.warning} --kubeconfig is empty, so this command uses ${source}`;
 }
 
 type Defaults = Pick<CommandSpec<Options>, "kind" | "timeout" | "options">;

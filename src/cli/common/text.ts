@@ -33,6 +33,11 @@ export function shorten<T>(items: readonly T[], isWide: boolean, maxItems = 20):
   return [...items.slice(0, maxItems), `… and ${items.length - maxItems} more (-o wide lists all)`];
 }
 
+/** @param when the end of the sentence, such as `without --fix` */
+export function noEffectLine(option: string, when: string): string {
+  return `${MARKS.warning} --${option} has no effect ${when}`;
+}
+
 /** Formats the commands that the user runs next. */
 export function nextLines(purpose: string, ...commands: readonly string[]): readonly string[] {
   return ["", `Next, ${purpose}:`, ...commands.map((command) => `  ${command}`)];

@@ -11,9 +11,10 @@ const POLICY_KINDS = ["ValidatingAdmissionPolicyBinding", "ValidatingAdmissionPo
 /**
  * The ValidatingAdmissionPolicy that limits the daemon's token.
  * - `unsupported`: the API server lacks the kind.
+ * - `unreadable`: a request to look it up was refused.
  * - `forbidden`: the user may not create it.
  */
-type PolicyState = "unsupported" | "forbidden" | "absent" | "present";
+type PolicyState = "unsupported" | "unreadable" | "forbidden" | "absent" | "present";
 
 interface Situation {
   /** Whether the cluster has no daemon yet. */
@@ -36,7 +37,7 @@ export async function readPolicyState({ api }: Kubectl): Promise<PolicyState> {
     if (rights.includes(false)) return "forbidden";
     return binding === undefined ? "absent" : "present";
   } catch (error) {
-    if (isForbidden(error)) return "forbidden";
+    if (isForbidden(error)) return "unreadable";
     throw error;
   }
 }
@@ -47,6 +48,7 @@ export function choosePolicy(state: PolicyState, { isNew, isRequested }: Situati
     return { isApplied: true, lines: [] };
   const reason = {
     unsupported: "the API server lacks its kind, which came with Kubernetes 1.30",
+    unreadable: "the API server has refused a request to look it up",
     forbidden: "you may not create validatingadmissionpolicies and their bindings",
     absent: "to add it, read `causeway docs security`, and repeat the command with --admission-policy",
   }[state];

@@ -39,6 +39,30 @@ export const command: Command = defineCommand({
   kind: "task",
   help: HELP,
   options: OPTIONS,
+  unused: [
+    {
+      names: ["image", "admission-policy", "namespace", "daemon-namespace"],
+      when: "with --only crds",
+      applies: ({ only }) => only === "crds",
+    },
+    {
+      names: ["image"],
+      when: "with --only network-policies",
+      applies: ({ only }) => only === "network-policies",
+    },
+    {
+      names: [
+        "context",
+        "contexts",
+        "all-contexts",
+        "kubeconfig",
+        "status-port",
+        "timeout",
+        "request-timeout",
+      ],
+      when: "in manifests, which reads no cluster",
+    },
+  ],
   operand: { name: "folder", isOptional: true, completion: "files" },
   run,
 });

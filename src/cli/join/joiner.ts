@@ -5,6 +5,7 @@ import { findNamespace } from "../../kubernetes/client/kubeconfig.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { isDnsLabel } from "../../model/names.ts";
 import { systemClock } from "../../runtime/clock.ts";
+import { NAMESPACE } from "../../setup/deploy-files.ts";
 import { ObjectApi } from "../../setup/object-api.ts";
 import { connectInPod } from "../../setup/pod-client.ts";
 import { usageError } from "../../setup/usage-error.ts";
@@ -35,7 +36,17 @@ const OPTIONS = {
   interval: { type: "string", default: "10s" },
 } as const;
 
-export const command: Command = defineCommand({ kind: "task", help: HELP, options: OPTIONS, run });
+export const command: Command = defineCommand({
+  kind: "task",
+  help: HELP,
+  options: OPTIONS,
+  isChanging: () => true,
+  unused: [
+    { names: ["daemon-namespace"], when: `in joiner, which expects the daemons in ${NAMESPACE}` },
+    { names: ["output", "timeout", "request-timeout", "status-port"], when: "in joiner" },
+  ],
+  run,
+});
 
 async function run({ options, signal }: Session, values: Values<typeof OPTIONS>): Promise<Health> {
   const { namespace = findNamespace() ?? "default", selector } = values;

@@ -59,7 +59,7 @@ test("readPolicyState distinguishes a missing policy, permission and kind from a
   east.creatable = /policies$/;
   assert.equal(await read(), "forbidden");
   east.refusals.set("GET", FORBIDDEN);
-  assert.equal(await read(), "forbidden");
+  assert.equal(await read(), "unreadable");
   east.refusals.set("GET", NOT_FOUND);
   assert.equal(await read(), "unsupported");
   east.refusals.set("GET", "timeout");

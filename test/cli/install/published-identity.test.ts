@@ -100,3 +100,13 @@ test("readExpectedAddresses replaces auto by the addresses of a load balancer", 
   east.put("Service/causeway-gossip", { spec: { type: "NodePort" } });
   assert.deepEqual(await read("auto"), []);
 });
+
+test("identity does not advise to install a daemon that is installed", async (t) => {
+  const east = new MemoryCluster(t);
+  east.put("Deployment/causeway");
+  await east.expect(
+    "identity",
+    2,
+    "… is installed, but has published no identity…causeway check --context east",
+  );
+});

@@ -6,6 +6,7 @@ import { NEW_CA, OLD_CA, secretWith } from "./authorities.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const CA = "Secret/causeway-ca";
+const NO_ROTATION = "! --finish has no effect while no rotation is in progress";
 const BOTH = OLD_CA.pem + NEW_CA.pem;
 
 function withOldCa(t: TestContext): MemoryCluster {
@@ -66,7 +67,13 @@ test("in the centre of a star, rotate-ca suggests one join for each team", async
   const setHubs = (hubs: string) =>
     east.put("ConfigMap/causeway", { data: { "daemon.yaml": `gossip: {hubs: ${hubs}}` } });
   const finish = (...lines: readonly string[]) =>
-    east.expect("rotate-ca --finish --peers=west,north", 0, "✓ the cluster publishes …", ...lines);
+    east.expect(
+      "rotate-ca --finish --peers=west,north",
+      0,
+      "✓ the cluster publishes …",
+      ...lines,
+      NO_ROTATION,
+    );
   for (const hubs of ["[south, east]", '"south, east"']) {
     setHubs(hubs);
     await finish(
@@ -86,7 +93,7 @@ test("rotate-ca --dry-run names the request, and does not send it", async (t) =>
     0,
     "Would annotate Secret causeway-system/causeway-ca with …=rotate",
   );
-  await east.expect("rotate-ca --dry-run --finish", 0, "Nothing would change");
+  await east.expect("rotate-ca --dry-run --finish", 0, "Nothing would change", NO_ROTATION);
   assert.partialDeepStrictEqual(await east.json("rotate-ca --dry-run"), {
     schema: "causeway.dev/cli/rotate-ca/v1",
     request: "rotate",
@@ -98,7 +105,12 @@ test("rotate-ca --dry-run names the request, and does not send it", async (t) =>
 test("rotate-ca fails if the daemon publishes nothing", async (t) => {
   const east = withOldCa(t);
   east.objects.delete("ClusterSetMember/east");
-  await east.expect("rotate-ca --finish", 1, "The daemon has not published the change within 600 s…");
+  await east.expect(
+    "rotate-ca --finish",
+    1,
+    NO_ROTATION,
+    "The daemon has not published the change within 600 s…",
+  );
 });
 
 test("rotate-ca --finish needs every member to trust the new CA, or --yes", async (t) => {
@@ -118,12 +130,22 @@ test("rotate-ca --finish needs every member to trust the new CA, or --yes", asyn
   );
   const own = { metadata: { name: "west" }, status: { sequencer: "one" } };
   const metadata = { name: "east" };
-  for (inWest of [[], [own, { metadata }], [own, { metadata, spec: { trustBundle: OLD_CA.pem } }]])
+  await east.expect(`${finish} --peers=w`, 2, 'Context "w" has no ClusterSetMember east: …');
+  for (inWest of [
+    [own, { metadata }],
+    [own, { metadata, spec: { trustBundle: OLD_CA.pem } }],
+  ])
     await east.expect(
       `${finish} --peers=w`,
       2,
       'Context "w" does not trust … causeway join --contexts east,w',
     );
+  await east.expect(
+    `${finish} --peers=w --yes`,
+    0,
+    "Would annotate …=finish",
+    '! --yes overrides this refusal: Context "w" does not trust …',
+  );
   inWest = [own, { metadata, spec: { trustBundle: BOTH } }];
   await east.expect(`${finish} --peers=w`, 2, "… first: new. …");
 });

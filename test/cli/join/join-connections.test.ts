@@ -2,6 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ConnectionView, judgeConnections } from "../../../src/cli/join/join-connections.ts";
 import { memberOf } from "../../../src/setup/members.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { twoClusters } from "../failed-reads/two-clusters.ts";
+import { OLD_CA } from "../install/authorities.ts";
 
 function view(cluster: string, peer: string, verdict: string, isAnswered: boolean): ConnectionView {
   const address = `${peer}.example:7300`;
@@ -33,4 +36,27 @@ test("judgeConnections accepts one direction or a relay, and warns of the addres
   assert.deepEqual(judge("connected", true, true), [0, 0]);
   assert.deepEqual(judge("connected", true, false), [0, 1]);
   assert.deepEqual(judge("relayed", false, false), [0, 2]);
+});
+
+test("join reports no connection from the last state that stopped daemons have left", async (t) => {
+  const cluster = await twoClusters(t);
+  cluster.answer("name=causeway ", { items: [] });
+  cluster.answer("/deployments/causeway", { spec: { replicas: 0 } });
+  const output = await expectCommand("join --contexts=east,west", 1, /^✗ no daemon runs in east$/m);
+  assert.doesNotMatch(output, /✓ connected/);
+});
+
+test("join does not call an invalid trust bundle another CA", async (t) => {
+  const cluster = await twoClusters(t);
+  const own = {
+    metadata: { name: "east" },
+    status: { trustBundle: OLD_CA.pem, addresses: ["east.example:7300"] },
+  };
+  const items = [own, { metadata: { name: "west" }, spec: { trustBundle: "damaged" } }];
+  cluster.answer(/^east .*\/clustersetmembers /, { items });
+  await expectCommand(
+    "join --contexts=east,west",
+    2,
+    /spec.trustBundle of ClusterSetMember west .*--replace/,
+  );
 });
