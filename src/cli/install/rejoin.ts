@@ -3,16 +3,18 @@ import type { Session } from "../common/session.ts";
 
 /** Formats the command that makes a cluster stay in the clusterset, or join it again. */
 export function rejoinCommand(session: Session, context: string, cluster: string): string {
-  return session.suggestKubectl(
-    context,
-    "patch",
-    "csm",
-    cluster,
-    "--type",
-    "merge",
-    "-p",
-    '{"spec":{"leave":null}}',
-  );
+  return leaveCommand(session, context, cluster, null);
+}
+
+/** Formats the command that sets `spec.leave` of a cluster's own ClusterSetMember. */
+export function leaveCommand(
+  session: Session,
+  context: string,
+  cluster: string,
+  leave: object | null,
+): string {
+  const patch = JSON.stringify({ spec: { leave } });
+  return session.suggestKubectl(context, "patch", "csm", cluster, "--type", "merge", "-p", patch);
 }
 
 /** @param own a cluster's own ClusterSetMember @returns no lines unless the cluster is set to leave the clusterset */

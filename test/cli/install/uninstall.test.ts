@@ -14,7 +14,7 @@ import {
   NAMESPACE,
   readManifests,
 } from "../../../src/setup/deploy-files.ts";
-import { apiWith, Refusal } from "../common/fake-api.ts";
+import { apiWith, FORBIDDEN, Refusal } from "../common/fake-api.ts";
 import { startEmptyApi } from "./empty-api.ts";
 import { MemoryCluster, OF_HELM } from "./memory-cluster.ts";
 
@@ -70,7 +70,7 @@ test("uninstall --crds leaves, stops the daemon, and deletes all but the setting
   await east.expect(
     "uninstall --yes --crds",
     0,
-    "! Clients in this cluster lose 1 imported service",
+    "! Clients in this cluster lose 1 imported service: shop/cart",
     ...STEPS,
     "7. Delete the CRDs…",
     ...REMOVED,
@@ -219,7 +219,7 @@ test("uninstall finishes without a daemon, and reports the progress of many dele
   await east.expect(
     "uninstall --yes",
     0,
-    "! … 1010 imported services",
+    "! … 1010 imported services: shop/s0, … and 1000 more",
     "1. …",
     "2. …",
     "3. …",
@@ -228,6 +228,80 @@ test("uninstall finishes without a daemon, and reports the progress of many dele
     "Deleted 1000 of 1010",
   );
   assert.equal(east.objects.size, 0);
+});
+
+const POD = {
+  metadata: { labels: { "app.kubernetes.io/name": "causeway" } },
+  spec: { containers: [{ name: "causeway", ports: [{ name: "gossip" }] }] },
+};
+const LEASE = "Lease/causeway-sequencer";
+
+function renewLease(east: MemoryCluster, agoMs: number): void {
+  const renewTime = new Date(Date.now() - agoMs).toISOString();
+  east.put(LEASE, { spec: { holderIdentity: "vm_1f", leaseDurationSeconds: 600, renewTime } });
+}
+
+test("uninstall changes nothing while the daemon has pods of another Deployment", async (t) => {
+  const east = installed(t);
+  east.objects.delete(DAEMON);
+  east.put("Pod/team-causeway-0", POD);
+  east.whileWaiting = [];
+  const problem = "This command cannot stop the daemon: … but it has the pods team-causeway-0";
+  await east.expect(
+    "uninstall --yes --force",
+    2,
+    problem,
+    "Nothing was changed…",
+    "To withdraw this cluster's exports…",
+    `kubectl --context east patch csm e1 … '{"spec":{"leave":{"drainSeconds":60}}}'`,
+  );
+  assert.deepEqual(east.writes, []);
+  await east.expect("uninstall --dry-run", 0, "…", `! ${problem}. Without --dry-run…`);
+});
+
+test("uninstall refuses while a daemon renews the Lease, but not for the Lease of a killed one", async (t) => {
+  const east = new MemoryCluster(t);
+  renewLease(east, 5_000);
+  east.whileWaiting = [() => renewLease(east, 0)];
+  await east.expect(
+    "uninstall --yes",
+    2,
+    "… but vm_1f renews Lease causeway-sequencer",
+    "Nothing was changed…",
+  );
+  await east.expect("uninstall --yes", 0, "…", "✓ Causeway is removed", "…");
+  renewLease(east, 700_000);
+  await east.expect("uninstall --yes", 0, "…");
+  assert.deepEqual(east.waits, []);
+});
+
+test("uninstall waits for the last pods of a deleted Deployment, but not for one on a dead node", async (t) => {
+  const east = new MemoryCluster(t);
+  east.put("Pod/causeway-0", POD);
+  renewLease(east, 5_000);
+  east.whileWaiting = [
+    () => east.put("Pod/causeway-0", { metadata: { deletionTimestamp: "2027-01-01T00:00:00Z" } }),
+    () => renewLease(east, 0),
+    () => east.put(LEASE, { spec: { holderIdentity: "" } }),
+  ];
+  await east.expect("uninstall --yes", 0, "…", "✓ Causeway is removed", "…");
+  assert.deepEqual(east.whileWaiting, []);
+});
+
+test("uninstall proceeds with a notice if it may not look for a daemon, or record the removal", async (t) => {
+  const east = new MemoryCluster(t);
+  east.put(OWN, { status: { sequencer: "one", verdict: "connected" } });
+  for (const words of ["/pods", "/leases", "/status"]) east.refusals.set(words, FORBIDDEN);
+  await east.expect(
+    "uninstall --yes --drain=5",
+    0,
+    "…",
+    "! ClusterSetMembers and FailoverPolicies may keep their last status: …",
+    "…",
+    "- east: you may not list pods …, so a daemon that still runs may be overlooked",
+    "- east: you may not read Lease …",
+    "! --drain has no effect without Deployment causeway",
+  );
 });
 
 test("uninstall --hook needs no kubectl, and leaves the release's other objects to Helm", async (t) => {

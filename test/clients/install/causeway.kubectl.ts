@@ -9,7 +9,8 @@ import { openAuthority } from "../../../src/certificates/authority.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
 import { CA_OVERLAP_MS } from "../../../src/controllers/certificate/certificate-controller.ts";
 import { seedExample } from "../../../src/demo/seed.ts";
-import { timestamp } from "../../../src/kubernetes/objects/conditions.ts";
+import { readConditions, timestamp } from "../../../src/kubernetes/objects/conditions.ts";
+import type { Condition } from "../../../src/kubernetes/objects/types.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
 import { fingerprints } from "../../../src/setup/ca-fingerprints.ts";
 import type { Member } from "../../../src/setup/members.ts";
@@ -261,11 +262,28 @@ test("threat: a certificate for east from the CA of west is refused", async () =
   await assertWestFollowsEast();
 });
 
+const POLICY = "/apis/causeway.dev/v1alpha1/namespaces/shop/failoverpolicies/orders";
+
+async function readInEffect(): Promise<Condition | undefined> {
+  return readConditions(await east.api.get(POLICY)).find(({ type }) => type === "InEffect");
+}
+
 test("uninstall withdraws the exports, leaves nothing that routes, and can be repeated", async () => {
   await refused("uninstall --context=east", /--yes/);
   assert.match(await ok("uninstall --context=east --dry-run"), /^1\. Leave the clusterset/m);
   assert.equal((await east.api.objects.list("ServiceImport")).length, 1);
+  await east.api.save(POLICY, {
+    apiVersion: "causeway.dev/v1alpha1",
+    kind: "FailoverPolicy",
+    metadata: { name: "orders" },
+    spec: { targetRef: { name: "orders" } },
+  });
+  await eventually("the policy is in effect", async () => (await readInEffect())?.status === "True");
   assert.doesNotMatch(await ok("uninstall --context=east --yes --drain=0"), /^! (?!Clients)/m);
+  assert.partialDeepStrictEqual(await readInEffect(), { status: "False", reason: "Uninstalled" });
+  const { verdict, cause, head } = (await east.member("west"))!.status!;
+  assert.deepEqual([verdict, cause], ["unreachable", "Causeway was uninstalled in this cluster"]);
+  assert.ok(head);
   await eventually("east has left", async () => (await west.member("east"))?.status?.verdict === "left");
   await eventually("the name is gone", async () => !(await west.resolves("orders.shop")));
   assert.deepEqual(
@@ -291,6 +309,11 @@ test("uninstall withdraws the exports, leaves nothing that routes, and can be re
 test("install after uninstall connects again with the same keys", async () => {
   await ok(`install --context=east ${IMAGE} --no-wait`);
   await assertWestFollowsEast();
+  await eventually("the policy is in effect", async () => (await readInEffect())?.status === "True");
+  await eventually(
+    "west is connected",
+    async () => (await east.member("west"))?.status?.verdict === "connected",
+  );
 });
 
 test("uninstall --crds keeps the CRDs that other projects share", async () => {

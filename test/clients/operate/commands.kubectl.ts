@@ -218,3 +218,30 @@ test("status and check name a member that only some clusters have revoked, with 
   );
   assert.doesNotMatch((await causeway("status", ...both.split(" "))).stdout, /PartlyRevoked/);
 });
+
+test("undrain --local ends the local drains, and keeps a drain for all clusters", async () => {
+  const stays = /^! The drain of .*east applies to all clusters, so it stays with --local/m;
+  await expectCommand("drain east --local --context north", 0);
+  await expectCommand("drain east --context east", 0);
+  const undrain = "undrain east --local --contexts east,north";
+  await expectCommand(`${undrain} --dry-run`, 1, stays);
+  await expectCommand(undrain, 1, /Removed the drain in north/, /north: east is draining \(for all/, stays);
+  await expectCommand(`undrain east ${CONTEXTS}`, 0, /Removed the drain in east/, /No drain is set in north/);
+
+  await expectCommand(`drain east --service shop/cart ${CONTEXTS}`, 0);
+  await expectCommand(`${undrain} --service shop/cart`, 1, stays);
+  await expectCommand(`undrain east --service shop/cart ${CONTEXTS}`, 0, /Removed the drain in east/);
+});
+
+test("uninstall changes nothing on the demo, whose daemon it cannot stop", async () => {
+  const before = west.api.storage.get(IMPORTS, { namespace: "shop", name: "cart" });
+  await expectCommand(
+    "uninstall --yes --context west",
+    2,
+    /cannot stop the daemon: .* replica west-0 answers/,
+  );
+  assert.equal(
+    west.api.storage.get(IMPORTS, { namespace: "shop", name: "cart" })?.metadata.uid,
+    before!.metadata.uid,
+  );
+});
