@@ -53,6 +53,9 @@ export const RELEASES_WITH_NAMES: readonly Release[] = RELEASES.slice(9);
 /** These releases have stored the history of all that `record-state.sh` has done. */
 export const RELEASES_WITH_HISTORY: readonly Release[] = RELEASES.slice(10);
 
+/** These releases have the file `local-findings.json`. */
+export const RELEASES_WITH_LOCAL_FINDINGS: readonly Release[] = RELEASES.slice(11);
+
 /** The settings `outside` with which {@link RELEASES_WITH_ZONES} were recorded. */
 export const RECORDED_OUTSIDE = {
   listen: "127.0.0.1:0",
