@@ -29,7 +29,7 @@ test("the demo's page shows the failure, the failover and the return that its co
   await untilText(
     page,
     "#requests footer",
-    /^The last failure was .* ago: it went to \S+ in east, which has no power/,
+    /^The last failure was .* ago, with the error "it went to \S+ in east, which has no power/,
   );
   await untilText(page, "#east .outage", "no power");
   await untilText(page, "[role=status]", /Requests reach west$/);

@@ -65,7 +65,7 @@ function lastFailureText({ samples, nowMs }) {
   const failure = samples.findLast(({ cluster }) => cluster === undefined);
   if (failure === undefined) return "No request has failed in the last minute.";
   const reason = failure.text.replace("The request failed: ", "");
-  return `The last failure was ${durationText(nowMs - failure.atMs)} ago: ${reason}`;
+  return `The last failure was ${durationText(nowMs - failure.atMs)} ago, with the error "${reason.trim()}".`;
 }
 
 /**
@@ -125,7 +125,10 @@ function powerCommands({ cluster, clusters, powerFolder }) {
       "ol",
       null,
       step(`Cut the power of ${other}. Its requests fail for some seconds, until Causeway moves them.`, "rm"),
-      step(`Restore the power. Requests return to ${other} after its daemon has reconnected.`, "touch"),
+      step(
+        `Restore the power. Requests return to ${other} once it has been healthy for some seconds.`,
+        "touch",
+      ),
     ),
   );
 }
