@@ -41,7 +41,7 @@ export const command: Command = defineCommand({
   options: OPTIONS,
   unused: [
     {
-      names: ["image", "admission-policy", "namespace", "daemon-namespace"],
+      names: ["admission-policy"],
       when: "with --only crds",
       applies: ({ only }) => only === "crds",
     },
