@@ -4,6 +4,7 @@ import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { exitOnBrokenPipe } from "../../../src/demo/broken-pipe.ts";
 import { messageOf } from "../../../src/model/errors.ts";
+import { RELEASES } from "../../released/released.ts";
 import type { Comparison } from "./against/differences.ts";
 import { listIntended } from "./against/intended.ts";
 import { compareSceneFile } from "./against/scene-file.ts";
@@ -20,7 +21,7 @@ Simulates random changes of pods, clusters, policies and the API server, and che
   --seed SEED         repeat one seed
   --world NAME        play only one of: ${Object.keys(WORLDS).join(", ")}
   --jobs COUNT        number of threads (default 2)
-  --against RELEASE   compare with the daemon of this commit instead of checking the rules, in: ${Object.keys(SCRIPTS).join(", ")}
+  --against RELEASE   compare with the daemon of a commit, or of the "last" release, in: ${Object.keys(SCRIPTS).join(", ")}
   --scene FILE [ARG]  with --against: compare what a script or a test file plays, instead of seeds
   -h, --help          print this text`;
 
@@ -138,7 +139,8 @@ function readOptions(): Options | undefined {
       : integer("--seed", values.seed);
   const count = values.seed === undefined ? integer("--seeds", values.seeds ?? "200") : 1;
   const jobs = Math.max(Math.min(integer("--jobs", values.jobs ?? "2"), count), 1);
-  const { against, scene } = values;
+  const { scene } = values;
+  const against = values.against === "last" ? RELEASES.at(-1) : values.against;
   const world = values.world as WorldName | undefined;
   if (world !== undefined && !Object.hasOwn(WORLDS, world))
     throw new Error(`Unknown world ${JSON.stringify(world)}`);

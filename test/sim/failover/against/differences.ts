@@ -38,7 +38,7 @@ export function findScriptChange(today: Trace, release: Trace): string | undefin
     sample === undefined ? "the end" : `${sample.atMs / 1_000} s, "${sample.situation}"`;
   for (let at = 0; at < Math.max(today.samples.length, release.samples.length); at += 1) {
     const [now, then] = [textOf(today.samples[at]), textOf(release.samples[at])];
-    if (now !== then) return `today's script has reached ${now}, and that of the release ${then}`;
+    if (now !== then) return `today: ${now}; with the release: ${then}`;
   }
   return undefined;
 }
