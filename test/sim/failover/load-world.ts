@@ -92,6 +92,14 @@ function mirrored(plan: Plan): Plan {
   };
 }
 
+function describe({ incident, affected, east, neighbours }: Plan): string {
+  const text = `${incident} of ${affected.join(" ")}`;
+  if (isInWest(affected[0]!)) return `in west: ${text}`;
+  const others = [...east, ...neighbours].filter((each) => !affected.includes(each));
+  const isShared = others.some((other) => affected.some((each) => nodeOf(each) === nodeOf(other)));
+  return `in east: ${text}${isShared && incident !== "deadNode" ? ", beside a responding pod" : ""}`;
+}
+
 function isInWest(address: string): boolean {
   return address.startsWith("10.2.");
 }
@@ -148,7 +156,7 @@ class LoadWorld implements AsyncDisposable {
     };
     CLIENT_FACTS.set(this.#cluster.api, {
       lossAt: ({ host }) => (this.#isStopped(host) ? 1 : (this.#queues.get(host)?.droppedRatio ?? 0)),
-      describe: () => `${plan.incident} of ${plan.affected.join(" ")}`,
+      describe: () => describe(plan),
     });
   }
 

@@ -78,7 +78,7 @@ export class HarmlessWorld implements AsyncDisposable {
       replicas,
       note: (step) => this.#note(step),
     });
-    this.#limits = new StatedLimits(clock, workloads);
+    this.#limits = new StatedLimits(clock, workloads, replicas);
     CLIENT_FACTS.set(cluster.api, {
       lossAt: (endpoint) => Number(!endpoint.host.startsWith("10.2.") && !workloads.accepts(endpoint)),
       describe: () => this.#describe(),
@@ -171,9 +171,9 @@ export class HarmlessWorld implements AsyncDisposable {
   }
 
   #describe(): string {
-    const { nodes } = this.#limits;
-    const limit = nodes.length === 0 ? "" : `; a partial policy silences the nodes ${nodes.join(", ")}`;
-    return `in east: since ${this.steps.at(-1)}${limit}`;
+    const isSilent = this.#workloads.all.flatMap(listReady).some((pod) => this.#replicas.isHidden(pod));
+    const limit = this.#limits.isAnyNodeExcused ? ", and one node looks failed" : "";
+    return `in east: ${isSilent ? "some pods are silent for a daemon" : "no trouble"}${limit}; ${this.steps.at(-1)}`;
   }
 
   async #run(forMs: number): Promise<void> {
@@ -208,7 +208,9 @@ export class HarmlessWorld implements AsyncDisposable {
     if (this.#cluster.failure !== undefined) throw this.#cluster.failure;
     for (const workload of this.#workloads.all) this.#checkTraffic(workload);
     const problems = TODAY.listProblems(this.#replicas.leader.daemon, this.#clock.wall());
-    const critical = problems.find(({ severity }) => severity === "critical");
+    const critical = problems.find(
+      (each) => each.severity === "critical" && !this.#limits.mayBeCritical(each),
+    );
     if (critical !== undefined)
       this.#fail(`nothing is critical: ${critical.code}, ${critical.object}: ${critical.message}`);
   }

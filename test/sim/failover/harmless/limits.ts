@@ -1,4 +1,6 @@
+import type { Problem } from "../../../../src/problems/problem.ts";
 import type { Clock } from "../../../../src/runtime/clock.ts";
+import type { Replicas } from "./replicas.ts";
 import { listReady, type Pod, type Workload, type Workloads } from "./workloads.ts";
 
 /** A local pod counts as having responded after this time. */
@@ -7,22 +9,55 @@ const RESPONDED_MS = 2_000;
 const RETURN_MS = 30_000;
 
 /**
- * The limit that the manual states: a new NetworkPolicy for some running pods of a service moves traffic, if they are the only checked
- * pods on their node. For the daemon, that looks exactly like a node whose pod network has failed.
+ * The limits that the manual states. For the daemon, both look exactly like a failure:
+ * - A new NetworkPolicy for some running pods of a service moves traffic, if they are the only checked pods on their node.
+ * - A port that only the elected pod opens counts as failed while the daemon sees only the other pods, and just after an election.
  */
 export class StatedLimits {
   readonly #clock: Clock;
   readonly #workloads: Workloads;
+  readonly #replicas: Replicas;
   /** When each node last looked as if it had failed. */
   readonly #lookedFailedMs = new Map<number, number>();
+  readonly #elected = new Map<Workload, Pod>();
+  /** When the elected port of each workload last looked closed. */
+  readonly #lookedClosedMs = new Map<Workload, number>();
 
-  constructor(clock: Clock, workloads: Workloads) {
+  constructor(clock: Clock, workloads: Workloads, replicas: Replicas) {
+    this.#replicas = replicas;
     this.#clock = clock;
     this.#workloads = workloads;
   }
 
   /** Must be called after each change. */
   update(): void {
+    this.#updateNodes();
+    for (const workload of this.#workloads.all) if (workload.hasElection) this.#updateElection(workload);
+  }
+
+  mayLoseTraffic({ hasHostNetwork }: Workload, { node }: Pod): boolean {
+    return !hasHostNetwork && this.#isExcused(node);
+  }
+
+  get isAnyNodeExcused(): boolean {
+    return this.#lookedFailedMs.keys().some((node) => this.#isExcused(node));
+  }
+
+  mayBeCritical({ object }: Problem): boolean {
+    return [...this.#lookedClosedMs].some(
+      ([{ service }, atMs]) => object.endsWith(service) && this.#clock.now() < atMs + RETURN_MS,
+    );
+  }
+
+  #updateElection(workload: Workload): void {
+    const [elected, ...others] = listReady(workload) as [Pod, ...Pod[]];
+    const isNew = this.#elected.getOrInsert(workload, elected) !== elected;
+    this.#elected.set(workload, elected);
+    const isHidden = this.#replicas.isSingledOut(elected, others);
+    if (isNew || isHidden) this.#lookedClosedMs.set(workload, this.#clock.now());
+  }
+
+  #updateNodes(): void {
     const pods = this.#workloads.all
       .filter(({ hasHostNetwork }) => !hasHostNetwork)
       .flatMap((workload) => listReady(workload).map((pod) => ({ workload, pod })));
@@ -31,15 +66,6 @@ export class StatedLimits {
       if (this.#isExcused(node) || onNode.some(({ workload, pod }) => this.#isSingledOut(workload, pod)))
         this.#lookedFailedMs.set(node, this.#clock.now());
     }
-  }
-
-  mayLoseTraffic({ hasHostNetwork }: Workload, { node }: Pod): boolean {
-    return !hasHostNetwork && this.#isExcused(node);
-  }
-
-  /** The nodes whose pods may lose their traffic. */
-  get nodes(): readonly number[] {
-    return [...this.#lookedFailedMs.keys()].filter((node) => this.#isExcused(node));
   }
 
   #isExcused(node: number): boolean {
