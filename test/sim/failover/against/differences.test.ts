@@ -17,12 +17,12 @@ function onRoute(route: Route): State {
 }
 
 function withProblem(severity: "warning" | "critical"): State {
-  return { problems: new Map([["problem", severity]]) };
+  return { problems: [{ severity, code: "EndpointsSilent", object: "cart" }] };
 }
 
 /** Each part is a number of seconds, and the state in that time. */
 function traceOf(...parts: readonly (readonly [number, State])[]): Trace {
-  const healthy = { situation: "", routes: new Map([["cart", HEALTHY]]), problems: new Map() };
+  const healthy = { situation: "", routes: new Map([["cart", HEALTHY]]), problems: [] };
   const states = parts.flatMap(([seconds, state]) => Array.from({ length: seconds }, () => state));
   return {
     samples: states.map((state, at) => ({ ...healthy, ...state, atMs: at * 1_000 })),

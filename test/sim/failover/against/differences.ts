@@ -16,7 +16,7 @@ const HARMS = ["loses connections", "moves healthy traffic", "warns"] as const;
 /** One respect in which today's code is worse than the release, in one sample or in its writes. */
 export interface Difference {
   readonly harm: (typeof HARMS)[number] | "writes more";
-  /** The name of a route, a problem or a resource. */
+  /** The name of a route, of the object of a problem, or of a resource. */
   readonly subject: string;
   /** What the two versions do. */
   readonly detail: string;
@@ -71,10 +71,12 @@ function compareSamples(today: Sample, release: Sample): readonly Difference[] {
     const detail = `reaches ${now.reached.join(" ") || "nothing"} instead of ${then.reached.join(" ")}`;
     return { harm, subject, detail, situation, atMs };
   });
-  const ofProblems = [...today.problems].flatMap(([subject, severity]) => {
-    const before = release.problems.get(subject) ?? "nothing";
-    if (before === severity || before === "critical") return [];
-    return { harm: "warns" as const, subject, detail: `${severity} instead of ${before}`, situation, atMs };
+  // Another code for the same object is no difference, unless it ranks higher.
+  const ofProblems = today.problems.flatMap(({ severity, code, object: subject }) => {
+    const before = release.problems.filter(({ object }) => object === subject);
+    if (before.some((each) => each.severity === severity || each.severity === "critical")) return [];
+    const detail = `${severity} ${code} instead of ${before.length === 0 ? "nothing" : "a warning"}`;
+    return { harm: "warns" as const, subject, detail, situation, atMs };
   });
   return [...ofRoutes, ...ofProblems];
 }
@@ -93,8 +95,8 @@ function describeHarm(differences: readonly Difference[]): readonly string[] {
   const periods: { first: Difference; lastMs: number }[] = [];
   for (const difference of differences) {
     const { subject, detail, atMs } = difference;
-    const period = periods.findLast(({ first }) => first.subject === subject);
-    if (period?.first.detail === detail && period.lastMs + SAMPLE_MS >= atMs) period.lastMs = atMs;
+    const period = periods.findLast(({ first }) => first.subject === subject && first.detail === detail);
+    if (period !== undefined && period.lastMs + SAMPLE_MS >= atMs) period.lastMs = atMs;
     else periods.push({ first: difference, lastMs: atMs });
   }
   const lines = periods.slice(0, MAX_PRINTED_PERIODS).map(({ first, lastMs }) => {

@@ -15,8 +15,8 @@ export interface Sample {
   /** See `ClientFacts.describe`. */
   readonly situation: string;
   readonly routes: ReadonlyMap<string, Route>;
-  /** The warnings and critical problems, by a name such as `east: EndpointsSilent shop/cart`. */
-  readonly problems: ReadonlyMap<string, Problem["severity"]>;
+  /** The warnings and critical problems. Each object begins with the daemon's cluster, as in `east: shop/cart`. */
+  readonly problems: readonly Pick<Problem, "severity" | "code" | "object">[];
 }
 
 /** What happened on one virtual clock. */
@@ -97,12 +97,11 @@ class Observer {
   }
 
   #readProblems(): Sample["problems"] {
-    const problems = new Map<string, Problem["severity"]>();
-    for (const [daemon, cluster] of this.#daemons)
-      for (const { severity, code, object } of this.#version.listProblems(daemon, this.#clock.wall())) {
-        const name = `${cluster}: ${code} ${object}`;
-        if (severity !== "info" && problems.get(name) !== "critical") problems.set(name, severity);
-      }
-    return problems;
+    return [...this.#daemons].flatMap(([daemon, cluster]) =>
+      this.#version
+        .listProblems(daemon, this.#clock.wall())
+        .filter(({ severity }) => severity !== "info")
+        .map(({ severity, code, object }) => ({ severity, code, object: `${cluster}: ${object}` })),
+    );
   }
 }
