@@ -4,7 +4,7 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { HANDSHAKES_ANNOTATION } from "../../src/model/well-known-labels.ts";
-import { fields, items } from "../../src/text/json.ts";
+import { fields, items, text } from "../../src/text/json.ts";
 import { addressesOf, among } from "../health/world.ts";
 import { EXPORTS, MEMBERS } from "../kubernetes/world.ts";
 import { CART, EAST } from "../resolve/builders.ts";
@@ -37,7 +37,7 @@ function listStored({ cluster }: OwnScene): readonly string[] {
   const { findings } = fields(fields(cluster.api.get(MEMBERS, EAST)!.status).health);
   return items(findings)
     .map(fields)
-    .map(({ cause, node, address }) => `${cause} ${node ?? address}`)
+    .map(({ cause, node, address }) => `${text(cause)} ${text(node ?? address)}`)
     .sort();
 }
 
