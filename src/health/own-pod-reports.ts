@@ -1,9 +1,9 @@
 // What the health check reports about the pods of this cluster.
 import { type Coverage, type Finding, isSparedLocally } from "../model/health.ts";
 import type { ImportedCluster } from "../model/imported-service.ts";
-import { MAX_LISTED, type OwnPodsView, type SilentPod, type UnexplainedPort } from "../model/path.ts";
+import { MAX_LISTED, type OwnPodsView, type UnexplainedPort } from "../model/path.ts";
 import type { Table } from "../resolve/table/table.ts";
-import { type Control, explainFailure, isConfirmed, isRefusing } from "./conclusions.ts";
+import { type Control, explainFailure, isConfirmed, isRefusing, isWhollySilent } from "./conclusions.ts";
 import { Findings } from "./findings.ts";
 import { hasFallenSilent } from "./own-pods.ts";
 import type { Group, Node, Peer, Target } from "./scopes.ts";
@@ -20,10 +20,16 @@ interface OwnFacts {
 
 export function viewOfOwnPods(facts: OwnFacts): OwnPodsView {
   const { peer, findings, movesTraffic, table } = facts;
-  const unexplained = (peer?.unexplained ?? new Set<Group>()).values().flatMap(describeUnexplained);
-  // Unused ports can stay for months, and must not displace a warning.
-  const { silent = [], unused = [] } = Object.groupBy(unexplained, ({ kind }) => kind);
   const silentNodes = new Set(listSilentNodes(facts));
+  const silentPods = listSilentPods(facts, silentNodes).take(MAX_LISTED).toArray();
+  // A group stays unexplained until all its pods respond again. Once some do, the warning about the others is more exact.
+  const partlySilent = new Set(silentPods.map(({ group }) => group));
+  const groups = (peer?.unexplained ?? new Set<Group>()).difference(partlySilent);
+  // Unused ports can stay for months, and must not displace a warning.
+  const { silent = [], unused = [] } = Object.groupBy(
+    groups.values().flatMap(describeUnexplained),
+    ({ kind }) => kind,
+  );
   // A node keeps its finding for a while after its last pod has left, because new pods there would fail too. That affects no client.
   const current = findings.filter(({ node }) => node === undefined || peer?.pods.byName.get(node)?.size);
   const refusals = findings.filter(({ mayBeIntended, isRecovering }) => mayBeIntended && !isRecovering);
@@ -31,7 +37,7 @@ export function viewOfOwnPods(facts: OwnFacts): OwnPodsView {
     findings: current.filter(({ mayBeIntended }) => !mayBeIntended).slice(0, MAX_LISTED),
     unexplained: [...silent, ...unused].slice(0, MAX_LISTED),
     silentNodes: Array.from(silentNodes.values().take(MAX_LISTED), ({ name }) => name).sort(),
-    silentPods: listSilentPods(facts, silentNodes).take(MAX_LISTED).toArray(),
+    silentPods: silentPods.map(({ group, host, port }) => ({ service: group!.service.name, host, port })),
     partlyOpenPorts: refusals.slice(0, MAX_LISTED).map(({ service, address }) => ({
       service: service!,
       address: address!,
@@ -64,12 +70,12 @@ function listSilentNodes({ peer, findings, control }: OwnFacts): IteratorObject<
 function listSilentPods(
   { peer, findings }: OwnFacts,
   silentNodes: ReadonlySet<Node>,
-): IteratorObject<SilentPod> {
+): IteratorObject<Target> {
   if (peer === undefined) return [].values();
   const isReported = (pod: Target): boolean => {
     const { host: address, port, node } = pod;
     const group = pod.group!;
-    if ((node && silentNodes.has(node)) || (peer.unexplained.has(group) && !isRefusing(group))) return true;
+    if ((node && silentNodes.has(node)) || isWhollySilent(group)) return true;
     const endpoint = { address, family: group.family, ...(node && { node: node.name }) };
     const findingsOf = Findings.of(findings).forService(group.service.name);
     const found = findingsOf?.(endpoint, [{ name: group.portName, protocol: "TCP", port }]) ?? [];
@@ -77,8 +83,7 @@ function listSilentPods(
   };
   return peer.silentPods
     .values()
-    .filter((pod) => hasFallenSilent(pod) && isConfirmed(pod, peer) && !isReported(pod))
-    .map(({ group, host, port }) => ({ service: group!.service.name, host, port }));
+    .filter((pod) => hasFallenSilent(pod) && isConfirmed(pod, peer) && !isReported(pod));
 }
 
 /**

@@ -3,7 +3,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { among } from "../../../health/world.ts";
 import { CART, EAST } from "../../../resolve/builders.ts";
-import { addNodes, expectAtHome, isLocal, onNodes, podsOn, startScene, WEB } from "./local-layout.ts";
+import {
+  addNodes,
+  expectAtHome,
+  isLocal,
+  listOwnPodProblems,
+  onNodes,
+  podsOn,
+  startScene,
+  WEB,
+} from "./local-layout.ts";
 import { ENDPOINT_MS, podAt } from "./own-scene.ts";
 
 const THREE = { cart: podsOn(1, 1, 2, 3), web: podsOn(2, 1, 2, 3) };
@@ -57,6 +66,12 @@ for (const [what, result, web, canary] of [
     scene.cluster.setPods(CART, all);
     await scene.run(1_000);
     await expectAtHome(scene, all, 30_000);
+    const [warning, ...others] = listOwnPodProblems(scene);
+    assert.match(
+      warning!.message,
+      /endpoints 10\.1\.1\.1:8080, 10\.1\.2\.1:8080.* 10\.1\.3\.1:8080 no longer respond/,
+    );
+    assert.deepEqual(others, []);
   });
 }
 
