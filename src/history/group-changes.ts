@@ -97,7 +97,7 @@ function toEntry({ changes, hasSeveralCauses }: Group): Entry {
 }
 
 /** Leaves out the texts of the causes, which the message has, and faults that equal the causes. */
-function toFacts({ from, to, ports, causes, faults, clusters, expiresMs }: Change): Facts {
+function toFacts({ from, to, ports, causes, faults, clusters, expiresMs, isEnd }: Change): Facts {
   const toStored = (list: Facts["causes"]): Facts["causes"] =>
     list?.slice(0, MAX_FACTS).map(({ kind, cluster, port }) => ({ kind, cluster, port }));
   return {
@@ -108,5 +108,6 @@ function toFacts({ from, to, ports, causes, faults, clusters, expiresMs }: Chang
     faults: causesKey(faults) === causesKey(causes) ? undefined : toStored(faults),
     clusters: clusters?.length ? clusters.slice(0, MAX_FACTS) : undefined,
     expiresMs,
+    isEnd,
   };
 }

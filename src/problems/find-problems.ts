@@ -5,13 +5,20 @@ import { kindProblems } from "./kind-problems.ts";
 import { nodeProblems } from "./node-problems.ts";
 import { outsideServerProblems } from "./outside-problems.ts";
 import { ownPodProblems } from "./own-pod-problems.ts";
-import { findOwnProblems } from "./own-problems.ts";
-import { pathProblems } from "./path-problems.ts";
+import { findOwnProblems, type OwnFacts } from "./own-problems.ts";
+import { endpointProblems, pathProblems } from "./path-problems.ts";
 import { pauseProblems } from "./pause-problems.ts";
 import { memberProblems, seedProblems, unverifiedProblems } from "./peer-problems.ts";
 import { type Problem, problemOf } from "./problem.ts";
 import { exportProblems, withdrawnProblem } from "./service-problems.ts";
 import { xdsProblems } from "./xds-problems.ts";
+
+/** The facts that are cheap enough to gather at rest. */
+export interface RecordedFacts
+  extends OwnFacts,
+    Pick<StatusFacts, "nodes" | "refusingNodes" | "isReadyNodeDown" | "withdrawnImports"> {
+  readonly dns: Pick<StatusFacts["dns"], "synced" | "selfCheck" | "omissions" | "forwarding">;
+}
 
 /** @param ofImports results of {@link importProblems}. The caller provides them, so that it can cache them */
 export function findProblems(
@@ -19,11 +26,7 @@ export function findProblems(
   ofImports: readonly Problem[],
 ): readonly Problem[] {
   const problems = [
-    ...findOwnProblems(facts),
-    ...facts.members.filter(({ self }) => !self).flatMap((member) => memberProblems(member, facts)),
-    ...facts.members.flatMap(pathProblems),
-    ...facts.members.flatMap((member) => ownPodProblems(member, facts.nodes?.down)),
-    ...nodeProblems(facts, facts.self.pause !== undefined),
+    ...runRecordedDetectors(facts),
     ...pauseProblems(facts),
     ...facts.seeds.flatMap((seed) => seedProblems(seed, facts.members)),
     ...(facts.clusterWarnings ?? []).map(({ reason, object, message, ...fields }) =>
@@ -36,16 +39,35 @@ export function findProblems(
       problemOf(reason, `FailoverPolicy ${policy}`, message, { policy }),
     ),
     ...unverifiedProblems(facts),
-    ...dnsProblems(facts.dns.omissions),
-    ...(facts.dns.forwarding ?? []).flatMap(forwardingProblems),
     ...outsideServerProblems(facts.outside),
     ...xdsProblems(facts.xds, facts.nowMs),
     ...facts.exports.flatMap(exportProblems),
-    ...(facts.withdrawnImports ?? []).map((withdrawn) => withdrawnProblem(withdrawn, facts.members)),
     ...facts.api.kinds.flatMap((kind) => kindProblems(kind, facts.api.available, facts.nowMs)),
   ];
   // Imports keep no error of a former leader. A follower also finds a primary that waits, which matters most while no replica leads.
   return [...problems.filter(({ code }) => isReportedBy(code, facts.self.sequencer)), ...ofImports].sort(
     bySeverity,
   );
+}
+
+/** Finds all problems that the history records, except those of imports and controllers. It finds some others too. */
+export function findRecordedProblems(facts: RecordedFacts): readonly Problem[] {
+  const behindBrokenPaths = facts.members
+    .filter(({ path }) => path?.state === "broken")
+    .flatMap(endpointProblems);
+  return [...runRecordedDetectors(facts), ...behindBrokenPaths];
+}
+
+/** The detectors that can find a code that the table marks as `recorded`. Only these run at rest. */
+function runRecordedDetectors(facts: RecordedFacts): readonly Problem[] {
+  return [
+    ...findOwnProblems(facts),
+    ...facts.members.filter(({ self }) => !self).flatMap((member) => memberProblems(member, facts)),
+    ...facts.members.flatMap(pathProblems),
+    ...facts.members.flatMap((member) => ownPodProblems(member, facts.nodes?.down)),
+    ...nodeProblems(facts, facts.self.pause !== undefined),
+    ...dnsProblems(facts.dns.omissions),
+    ...(facts.dns.forwarding ?? []).flatMap(forwardingProblems),
+    ...(facts.withdrawnImports ?? []).map((withdrawn) => withdrawnProblem(withdrawn, facts.members)),
+  ];
 }

@@ -9,6 +9,7 @@ import { SizeHistory } from "../../resolve/return/size-history.ts";
 import type { ClusterTracker } from "../../resolve/selection/cluster-tracker.ts";
 import { FLAP_WINDOW_MS, flapKeyOf, recoveryEndMs } from "../../resolve/selection/flap-damping.ts";
 import { PodFailures } from "../../resolve/selection/pod-failures.ts";
+import { ReplacedPorts } from "../../resolve/table/replaced-ports.ts";
 import { Rollouts } from "../../resolve/table/rollouts.ts";
 import { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -29,6 +30,7 @@ export class ResolverMemory {
   readonly #podFailures = new PodFailures();
   readonly #held = new HeldClusters();
   readonly #rollouts = new Rollouts();
+  readonly #replacedPorts = new ReplacedPorts();
   readonly #clusters: ClusterTracker;
   readonly #clock: Clock;
   readonly #steadyClock: SteadyClock;
@@ -110,14 +112,16 @@ export class ResolverMemory {
     this.sizes.recordImport(service, resolved);
     const isOutdated = this.#held.record(service, resolved, this.#clock.wall());
     const rolloutEndMs = this.#rollouts.update(service, this.table.get(service), resolved, nowMs);
+    const replacedPorts = this.#replacedPorts.update(service, this.table.get(service), resolved);
     if (resolved === undefined) return { imported: undefined, nextChangeMs: undefined };
     const times = rolloutEndMs === undefined ? [] : [rolloutEndMs];
     for (const { eligibility, size } of [...resolved.clusters, ...(resolved.outsideClusters ?? [])]) {
       if (size?.nextChangeMs !== undefined) times.push(size.nextChangeMs);
       if (eligibility?.kind === "recovering") times.push(nowMs + eligibility.untilMs - this.#clock.wall());
     }
+    const imported = replacedPorts.length === 0 ? resolved : { ...resolved, replacedPorts };
     return {
-      imported: rolloutEndMs === undefined ? resolved : { ...resolved, isRollingOut: true },
+      imported: rolloutEndMs === undefined ? imported : { ...imported, isRollingOut: true },
       nextChangeMs: times.length === 0 ? undefined : Math.min(...times),
       isOutdated,
     };

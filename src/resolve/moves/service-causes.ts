@@ -10,6 +10,11 @@ import { type Cause, causeOf } from "./causes.ts";
 /** The kind and the text of the cause when an export disappears from an import, and the text when it returns. */
 const ABSENCES = {
   deleted: ["export", "no longer exports it", "exports it again"],
+  noService: [
+    "export",
+    "has lost the Service of its ServiceExport",
+    "has the Service of its ServiceExport again",
+  ],
   left: ["export", "has left the clusterset", "is a member again"],
   notGranted: ["grant", "is no longer granted this namespace", "is granted this namespace again"],
   overLimit: ["grant", "exports more services than it may", "is within its limit of services again"],

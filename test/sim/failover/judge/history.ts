@@ -31,6 +31,7 @@ const WORDINGS: readonly Wording[] = [
   { pattern: /unreachable, and/, names: ["breakPods", "replace"] },
   { pattern: /unreachable/, names: ["disconnect"] },
   { pattern: /primary|standby/, names: ["promote", "replace", "refuse", "unexport", "restart", "grant"] },
+  { pattern: /the Service of its ServiceExport/, names: ["replace", "unexport", "export"] },
   { pattern: /no longer exports/, names: ["unexport"] },
   { pattern: /exports it again|is imported now|began to export/, names: ["export", "grant"] },
   { pattern: /no longer revoked|granted .* again|can be used from here/, names: ["grant"] },

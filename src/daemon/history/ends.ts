@@ -1,0 +1,129 @@
+/** Decides whether the end of a state is a recovery. If it is none, the entry says why the state is no longer reported. */
+import type { State } from "../../history/entry.ts";
+import type { Finding } from "../../model/health.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { MemberView } from "../../model/member.ts";
+import { parseHostPort } from "../../model/network/host-port.ts";
+import { PATH_TEXTS } from "../../model/path.ts";
+import { kindOf, type Recovery } from "../../model/problems.ts";
+import type { Problem } from "../../problems/problem.ts";
+import type { Table } from "../../resolve/table/table.ts";
+import { listFailedPods, type ObservedState, subjectOf } from "./states.ts";
+
+/** What the daemon knows when a state is no longer observed. */
+export interface Situation {
+  readonly self: string;
+  readonly members: readonly MemberView[];
+  readonly table: Table;
+  /** The present result of the state's service. Undefined if it has none, or is not imported or attached. */
+  readonly result: ImportedService | undefined;
+  /** The problems that the same detectors find now, of any severity. */
+  readonly problems: readonly Problem[];
+  readonly hasPauseJustBegun: boolean;
+}
+
+type Judge = (state: ObservedState, situation: Situation) => string | undefined;
+
+/** Each returns why what had failed is not known to work again. */
+const JUDGES: Readonly<Record<Recovery, Judge>> = {
+  condition: () => undefined,
+  traffic: (_state, { hasPauseJustBegun }) => (hasPauseJustBegun ? "the checks are paused" : undefined),
+  path: judgePath,
+  endpoints: judgePods,
+  nodes: judgePods,
+};
+
+export function endOf(state: ObservedState, situation: Situation): State {
+  const { kind, code, object, attached, service, clusters } = state;
+  const subject = { kind, code, object, attached, service, clusters };
+  // A peer that returns is observed as reachable, so this one was deleted.
+  if (kind === "peer") return { ...subject, level: "info", message: `${object} is no longer a member` };
+  if (kind === "pause")
+    return { ...subject, level: "ok", message: `The checks of ${object} are no longer paused` };
+  if (code === "ImportWithdrawn" && situation.result === undefined)
+    return {
+      ...subject,
+      level: "info",
+      message: "Its name still does not exist, but clients no longer look it up",
+    };
+  const isOfCluster = object !== undefined && (code === undefined || kindOf(code).group === "peers");
+  const name = `${code ?? "The drain"}${isOfCluster ? ` of ${object}` : ""}`;
+  const reason = whyGone(state, isOfCluster, situation) ?? whyNotRecovered(state, situation);
+  if (reason !== undefined)
+    return { ...subject, level: "info", isEnd: true, message: `${name} is no longer reported: ${reason}` };
+  return {
+    ...subject,
+    level: "ok",
+    message: kind === "drain" ? `${object} is no longer drained` : `${name} is over`,
+  };
+}
+
+/** Finds out whether the service or the cluster of a state is gone. */
+function whyGone(
+  { service, attached, object }: State,
+  isOfCluster: boolean,
+  { self, members, result }: Situation,
+): string | undefined {
+  if (service !== undefined && result === undefined)
+    return `the service is not ${attached ? "attached" : "imported"}`;
+  if (!isOfCluster) return undefined;
+  const member = members.find(({ cluster }) => cluster === object);
+  if (member?.verdict === "left" || member?.record?.state === "left")
+    return `${object} has left the clusterset`;
+  if (member?.verdict === "revoked") return `${object} is revoked`;
+  if (member === undefined && object !== self) return `${object} is no longer a member`;
+  const isExported = result?.clusters.some(({ cluster }) => cluster === object) ?? true;
+  return isExported ? undefined : `the export of ${object} is not imported`;
+}
+
+function whyNotRecovered(state: ObservedState, situation: Situation): string | undefined {
+  if (state.code === undefined) return undefined;
+  const { recorded = "condition", replacedBy = [] } = kindOf(state.code);
+  const isPeer = (name: string | undefined): boolean =>
+    situation.members.some(({ cluster, self }) => !self && cluster === name);
+  const successor = situation.problems.find((problem) => {
+    if (!replacedBy.includes(problem.code)) return false;
+    const { service, attached, object } = subjectOf(problem);
+    const isSameCluster = object === state.object || (!isPeer(object) && !isPeer(state.object));
+    return service === state.service && attached === state.attached && isSameCluster;
+  });
+  return successor === undefined ? JUDGES[recorded](state, situation) : `${successor.code} applies now`;
+}
+
+function judgePath({ object }: State, { members }: Situation): string | undefined {
+  const { state = "notChecked" } = members.find(({ cluster }) => cluster === object)?.path ?? {};
+  if (state === "working") return undefined;
+  return state === "broken"
+    ? `${object} gets no traffic, and the path is still broken`
+    : `the state of the path is "${PATH_TEXTS[state]}"`;
+}
+
+/** A check also stops reporting the pods that Kubernetes has removed, or has marked as not ready. */
+function judgePods(
+  { code, object, failedPods }: ObservedState,
+  { self, members, table }: Situation,
+): string | undefined {
+  if (failedPods === undefined) return "this replica does not observe it";
+  const cluster = members.some((each) => each.cluster === object) ? object : self;
+  const isStillReady = ({
+    service,
+    node,
+    address,
+  }: Pick<Finding, "service" | "node" | "address">): boolean => {
+    const host = address && parseHostPort(address)?.host;
+    return (service === undefined ? Iterator.from(table.values()) : [table.get(service)].values()).some(
+      (imported) =>
+        imported?.clusters
+          .find((each) => each.cluster === cluster)
+          ?.endpoints.some(
+            ({ endpoint }) =>
+              endpoint.ready &&
+              (node ?? endpoint.node) === endpoint.node &&
+              (host ?? endpoint.address) === endpoint.address,
+          ),
+    );
+  };
+  if (listFailedPods({ code: code!, object: object! }, members).length > 0)
+    return "another problem reports these pods";
+  return failedPods.some(isStillReady) ? undefined : "the failed pods are gone, or are no longer ready";
+}
