@@ -2,9 +2,12 @@ import { HistoryRecorder } from "../../../src/daemon/history/history-recorder.ts
 import { entryLine } from "../../../src/history/history-text.ts";
 import type { HistoryQuery } from "../../../src/history/report.ts";
 import type { LeaseObject } from "../../../src/kubernetes/objects/types.ts";
-import type { MemberView, PeerState } from "../../../src/model/member.ts";
+import type { MemberRecord, PeerState } from "../../../src/model/member.ts";
 import type { Endpoint, ServiceExportState, ServiceRecord } from "../../../src/model/record.ts";
+import { findRecordedProblems, type RecordedFacts } from "../../../src/problems/find-problems.ts";
 import type { Problem } from "../../../src/problems/problem.ts";
+import type { Network } from "../../health/network.ts";
+import { facts } from "../../http/facts.ts";
 import { memberView } from "../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { FailoverCluster, type PodPort } from "../../sim/failover/cluster.ts";
@@ -33,7 +36,7 @@ interface West {
   readonly pods?: readonly Endpoint[] | undefined;
   /** Its exports of further services. */
   readonly others?: readonly ServiceExportState[];
-  readonly view?: Partial<MemberView>;
+  readonly member?: Partial<MemberRecord>;
 }
 
 /** The replicas of east, with the real pipeline and recorder on a virtual clock. East and west export `shop/cart`. */
@@ -43,6 +46,10 @@ export class RecordingCluster implements AsyncDisposable {
   readonly api: FailoverCluster["api"];
   /** The problems of the daemons themselves. */
   problems: readonly Problem[] = [];
+  /** Replaces the facts of a healthy daemon, from which the real detectors find further problems. */
+  facts: Partial<RecordedFacts> = {};
+  /** Set it before a start to run the health check. */
+  network: Network | undefined;
   /** The problems that only the leader has. */
   leaderProblems: readonly Problem[] = [];
   readonly #processes = new Set<Process>();
@@ -57,6 +64,10 @@ export class RecordingCluster implements AsyncDisposable {
     this.cluster.setMember(EAST, {});
     this.cluster.serve(CART, false);
     this.cluster.setPods(CART, [makeEndpoint("10.1.0.1")]);
+  }
+
+  get leader(): Process {
+    return this.#leader!;
   }
 
   /** Starts a replica, which leads if there is no leader. */
@@ -85,10 +96,15 @@ export class RecordingCluster implements AsyncDisposable {
       clock,
       random: seededRandom("history"),
       isLeader: false,
+      ...(this.network && { network: this.network.options }),
     };
     const daemon = await SimulatedDaemon.start(options, ({ pipeline, kubernetes }) => {
       const parts = { self: EAST, client, clock, log: silentLog, pipeline, kubernetes, replica };
-      const listProblems = () => [...this.problems, ...(replica.isLeader ? this.leaderProblems : [])];
+      const listProblems = () => [
+        ...this.problems,
+        ...(replica.isLeader ? this.leaderProblems : []),
+        ...findRecordedProblems({ ...facts(), members: pipeline.members(), ...this.facts }),
+      ];
       recorder = new HistoryRecorder({ ...parts, listProblems });
     });
     const process = { daemon, recorder, leaseAnnotations };
@@ -127,18 +143,18 @@ export class RecordingCluster implements AsyncDisposable {
       record,
       pods,
       others = [],
-      view,
+      member,
     } = Object.assign(this.#west, changes);
     const state = makeState(
       WEST,
       record,
       pods ?? (isReady ? [{ ...makeEndpoint("10.2.0.1"), ...(isNodeDown && { isNodeDown }) }] : []),
     );
-    const log = logOf(memberRecord(WEST), isExported ? [state, ...others] : others);
+    const log = logOf({ ...memberRecord(WEST), ...member }, isExported ? [state, ...others] : others);
     for (const { daemon } of this.#processes) {
-      daemon.gossip.receive(log);
+      if (verdict !== "unknown") daemon.gossip.receive(log);
       daemon.gossip.setMembers(
-        [memberView(EAST), memberView(WEST, { verdict, sinceMs: this.clock.wall(), ...view })],
+        [memberView(EAST), memberView(WEST, { verdict, sinceMs: this.clock.wall() })],
         false,
       );
     }

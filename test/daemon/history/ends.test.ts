@@ -1,0 +1,149 @@
+/** The end of a problem or a drain is a recovery only if what had failed works again. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { PathView } from "../../../src/model/path.ts";
+import { Network } from "../../health/network.ts";
+import { MEMBERS } from "../../kubernetes/world.ts";
+import { CART, EAST, HTTP, makeEndpoint, WEST } from "../../resolve/builders.ts";
+import { seededRandom } from "../../sim/world/random.ts";
+import { RecordingCluster } from "./recording-cluster.ts";
+
+const PODS = ["a", "b", "c"].map((node, at) => makeEndpoint(`10.1.${at}.1`, { node }));
+
+async function linesWith(east: RecordingCluster, text: string): Promise<readonly string[]> {
+  return (await east.lines())
+    .filter((line) => line.includes(text))
+    .map((line) => line.replace(/ \(after .*/, ""));
+}
+
+for (const [what, end] of [
+  ["responds again", "✓ EndpointsUnreachable of east is over"],
+  [
+    "is deleted",
+    "- EndpointsUnreachable of east is no longer reported: the failed pods are gone, or are no longer ready",
+  ],
+] as const)
+  test(`a local pod that refuses connections has an entry, and another when it ${what}`, async () => {
+    await using east = new RecordingCluster();
+    east.network = new Network(east.clock, seededRandom("pods"));
+    east.cluster.setPods(CART, PODS);
+    await east.start();
+    await east.pass(10);
+    const repair = east.network.fail(({ host }) => host === "10.1.2.1", "refused");
+    await east.pass(20);
+    if (what === "is deleted") east.cluster.setPods(CART, PODS.slice(0, 2));
+    else repair();
+    await east.pass(30);
+    const [first = "", ...rest] = await linesWith(east, "EndpointsUnreachable");
+    assert.match(first, /^! EndpointsUnreachable: .*10\.1\.2\.1:8080 of shop\/cart refuses connections/);
+    assert.deepEqual(rest, [end]);
+  });
+
+for (const [what, pods, inconclusive, end] of [
+  ["the node responds", PODS, [], "✓ NodeDown is over"],
+  [
+    "its pods are removed",
+    PODS.slice(1),
+    [],
+    "- NodeDown is no longer reported: the failed pods are gone, or are no longer ready",
+  ],
+  [
+    "most nodes fail",
+    PODS,
+    ["a", "b"],
+    "- NodeDown is no longer reported: NodeCheckInconclusive applies now",
+  ],
+] as const)
+  test(`the end of NodeDown is worded by its reason if ${what}`, async () => {
+    await using east = new RecordingCluster();
+    east.cluster.setPods(CART, PODS);
+    await east.start();
+    east.facts = { nodes: { responding: ["b", "c"], down: ["a"], inconclusive: [], blocked: [] } };
+    await east.pass(10);
+    east.cluster.setPods(CART, pods);
+    east.facts = { nodes: { responding: ["c"], down: [], inconclusive, blocked: [] } };
+    await east.pass(10);
+    assert.deepEqual((await linesWith(east, "NodeDown")).slice(1), [end]);
+  });
+
+test("a broken path hides no failed endpoints, and has not recovered when its last traffic leaves", async (t) => {
+  await using east = new RecordingCluster();
+  const { daemon } = await east.start();
+  const findings = [{ cause: "silent", service: CART, address: "10.2.0.1:8080" }] as const;
+  let path: PathView;
+  t.mock.method(daemon.pipeline, "pathTo", () => path);
+  for (const next of [
+    { state: "working", findings },
+    { state: "broken", findings, servicesInUse: 1 },
+    { state: "broken", findings, servicesInUse: 0 },
+    { state: "working" },
+  ] as const) {
+    path = { ...next, message: "", tried: [] };
+    await east.pass(10);
+  }
+  assert.deepEqual(
+    (await linesWith(east, "")).map((line) => line.replace(/^([!✗] \w+):.*/, "$1")),
+    [
+      "! EndpointsUnreachable",
+      "✗ PathBroken",
+      "- PathBroken of west is no longer reported: west gets no traffic, and the path is still broken",
+      "✓ EndpointsUnreachable of west is over",
+    ],
+  );
+});
+
+test("an outage that turns into another one has not recovered", async () => {
+  await using east = new RecordingCluster();
+  await east.start();
+  east.cluster.setPods(CART, []);
+  east.setWest({ verdict: "unreachable" });
+  await east.pass(20);
+  east.setWest({ verdict: "connected", isReady: false });
+  await east.pass(20);
+  assert.deepEqual((await linesWith(east, "NoReachableEndpoint")).slice(1), [
+    "- shop/cart: NoReachableEndpoint is no longer reported: NothingReady applies now",
+  ]);
+});
+
+test("the drain of a cluster that has left is neither undone nor ongoing", async () => {
+  await using east = new RecordingCluster();
+  await east.start();
+  east.setWest({ member: { state: "leaving" } });
+  await east.pass(20);
+  east.setWest({ verdict: "left", member: { state: "left" } });
+  await east.pass(60);
+  const lines = (await linesWith(east, "drain")).filter((line) => !line.includes("Traffic"));
+  assert.deepEqual(lines.slice(1), [
+    "- The drain of west is no longer reported: west has left the clusterset",
+  ]);
+  assert.doesNotMatch((await east.lines()).join(), /ongoing/);
+});
+
+test("a drain that expires while no daemon runs ends at its own time, and moves no traffic afterwards", async () => {
+  await using east = new RecordingCluster();
+  const first = await east.start();
+  const duty = { kind: "draining", endsAtMs: east.clock.wall() + 60_000, reason: "" } as const;
+  east.setWest({ member: { duty } });
+  await east.pass(20);
+  await east.stop(first);
+  assert.match(JSON.stringify(east.api.get(MEMBERS, WEST)?.status), /"announced":.*draining/);
+  await east.pass(600);
+  east.setWest({ verdict: "unknown" });
+  await east.start();
+  await east.pass(40);
+  assert.deepEqual(
+    (await east.lines()).filter((line) => /drain/.test(line) && !line.includes("Traffic")),
+    ["- west is drained until TIME", "✓ west is no longer drained (after 1 min)"],
+  );
+  assert.deepEqual(east.cluster.reached(CART, HTTP.name), ["10.1.0.1", "10.2.0.1"]);
+});
+
+test("a deleted Service whose ServiceExport stays is named as the cause", async () => {
+  await using east = new RecordingCluster();
+  await east.start();
+  east.api.remove("services", CART);
+  await east.pass(40);
+  assert.deepEqual(await east.lines(), [
+    `- shop/cart: Traffic moved from east, west to west: ${EAST} has lost the Service of its ServiceExport`,
+  ]);
+});

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { importProblems } from "../../../src/problems/service-problems.ts";
+import { CART, HTTP, makeEndpoint } from "../../resolve/builders.ts";
+import { RecordingCluster } from "./recording-cluster.ts";
+
+const METRICS = { name: "metrics", protocol: "TCP", port: 9090 } as const;
+/** The ports of a pod, by a letter. */
+const PORTS = { b: [HTTP, METRICS], h: [HTTP], m: [METRICS] } as const;
+const WARNING = "warning PortUnavailable";
+const INFO = "info PortWithoutPods";
+
+for (const [what, steps, expected] of [
+  ["a rolling update replaces its pods", ["bb", "bbm", "-bm", "-bmm", "--mm"], [WARNING]],
+  ["its pods are deleted first, and then replaced", ["bb", "", "--mm"], [WARNING]],
+  ["that rollout is undone", ["bb", "--mm", "bb"], []],
+  ["no pod has ever had it", ["mm", "mmm"], [INFO]],
+  ["its own pods are scaled to zero", ["mmhh", "mm"], [INFO]],
+  ["its own pods are scaled to zero, and the others up", ["mhh", "m", "m--m"], [INFO]],
+  ["the pods with both ports are scaled to zero", ["mmb", "mm"], [INFO]],
+] as const)
+  test(`the problem of a port is [${expected}] if ${what}`, async () => {
+    await using east = new RecordingCluster();
+    east.cluster.setPods(CART, []);
+    east.setWest({ record: { ports: [HTTP, METRICS] }, pods: [] });
+    const { daemon } = await east.start();
+    for (const step of steps) {
+      const pods = [...step].flatMap((letter, at) =>
+        letter === "-"
+          ? []
+          : makeEndpoint(`10.2.0.${at + 1}`, { ports: PORTS[letter as keyof typeof PORTS] }),
+      );
+      east.setWest({ pods });
+      await east.pass(5);
+    }
+    const problems = importProblems({ imported: daemon.table.get(CART)! }).filter(({ message }) =>
+      message.includes("port http"),
+    );
+    assert.deepEqual(
+      problems.map(({ severity, code }) => `${severity} ${code}`),
+      expected,
+    );
+  });
