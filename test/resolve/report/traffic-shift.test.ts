@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { FailoverRules, TierRule } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
+import { causeOf, selectCauses } from "../../../src/resolve/moves/causes.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
 import {
   EAST,
@@ -379,10 +380,10 @@ function withPods(
 
 test("findShift blames the farther cluster only if that has changed", () => {
   const service = (east: Pods, west?: Pods) => withPods({ east, west }, { minReady: 3 });
-  const causeOf = (after: ImportedService) => shiftBetween(service([2, 4], [2, 2]), after)?.cause;
-  assert.equal(causeOf(service([4, 4], [2, 2])), "east has 4 of 4 endpoints ready");
-  assert.equal(causeOf(service([2, 4])), "west no longer exports it");
-  assert.equal(causeOf(service([2, 4], [0, 0])), "west has no endpoints");
+  const causeWith = (after: ImportedService) => shiftBetween(service([2, 4], [2, 2]), after)?.cause;
+  assert.equal(causeWith(service([4, 4], [2, 2])), "east has 4 of 4 endpoints ready");
+  assert.equal(causeWith(service([2, 4])), "west no longer exports it");
+  assert.equal(causeWith(service([2, 4], [0, 0])), "west has no endpoints");
 });
 
 test("findShift names every farther cluster that has failed", () => {
@@ -419,9 +420,9 @@ test("findShift names a deleted export that had the last endpoints", () => {
 
 test("findShift names the farther cluster whose loss returns traffic to a cluster below minReady", () => {
   const service = (west: Pods) => withPods({ east: [1, 1], west }, { minReady: 2 });
-  const causeOf = (west: Pods) => shiftBetween(service([2, 2]), service(west))?.cause;
-  assert.equal(causeOf(undefined), "west no longer exports it");
-  assert.equal(causeOf([0, 0]), "west has no endpoints");
+  const causeWith = (west: Pods) => shiftBetween(service([2, 2]), service(west))?.cause;
+  assert.equal(causeWith(undefined), "west no longer exports it");
+  assert.equal(causeWith([0, 0]), "west has no endpoints");
 });
 
 test("findShift names both clusters if one gains pods while another loses them", () => {
@@ -502,4 +503,11 @@ test("findShift does not call a cluster unreachable that has left", () => {
   const left = [makeFacts(WEST, { verdict: "left" })];
   const shift = shiftBetween(seenFromNorth(undefined), seenFromNorth(undefined, left));
   assert.equal(shift?.cause, "west has left the clusterset");
+});
+
+test("selectCauses names no gain of a cluster for a move away from it, even if nothing else has changed", () => {
+  const useOf = (cluster: ClusterId) => ({ shares: new Map([[cluster, 1]]), isLastResort: false });
+  const failback = causeOf("failback", "the failback to west has ended", WEST);
+  assert.deepEqual(selectCauses([failback], useOf(WEST), useOf(EAST)), []);
+  assert.deepEqual(selectCauses([failback], useOf(EAST), useOf(WEST)), [failback]);
 });
