@@ -47,6 +47,16 @@ test("new pods keep their traffic if an old policy for their version reaches the
   assert.deepEqual(await scene.listProblems(), []);
 });
 
+test("a canary behind an old policy keeps its traffic beside a service that a new policy blocks", async () => {
+  const [cart, canary, web] = [podsOn(1, 1, 2), podsOn(7, 3), podsOn(2, 2, 3)];
+  await using scene = await startScene({ cart, web });
+  scene.network.fail(among([...web, ...canary]));
+  await scene.run(6_000);
+  scene.cluster.setPods(CART, [...cart, ...canary]);
+  await scene.run(1_000);
+  await expectAtHome(scene, [...cart, ...canary]);
+});
+
 test("pods keep their traffic if a new policy selects two of three", async () => {
   await using scene = await startScene(THREE);
   scene.network.fail(among(THREE.cart.slice(1)));

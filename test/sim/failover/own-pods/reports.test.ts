@@ -141,6 +141,17 @@ for (const [what, isHeadless, annotations, spec] of [
   });
 }
 
+test("refusals of an attached ensemble do not become critical when a new policy blocks the daemon", async () => {
+  await using scene = await startEnsemble(false, ATTACHED);
+  await scene.run(ENDPOINT_MS);
+  scene.network.faults.clear();
+  scene.network.fail(onNodes(1, 2, 3));
+  for (let second = 0; second < 15; second += 1) {
+    await scene.run(1_000);
+    assert.doesNotMatch((await scene.listProblems()).join(), /critical/);
+  }
+});
+
 for (const [what, isRefusing] of [
   ["no pod accepts at that port any more", ({ port }: HostPort) => port === ELECTED_PORT],
   ["a pod refuses at all its ports", onNodes(3)],
