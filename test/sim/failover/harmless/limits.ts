@@ -72,9 +72,9 @@ export class StatedLimits {
     return this.#clock.now() < (this.#lookedFailedMs.get(node) ?? -Infinity) + RETURN_MS;
   }
 
-  /** Whether a policy has blocked a pod that had responded, and has left out another pod of its service that had responded too. */
+  /** Whether a policy has blocked a pod that had responded, and has left out another pod of its service that was ready by then. */
   #isSingledOut(workload: Workload, { readyMs, blockedMs }: Pod): boolean {
-    const isWitness = (pod: Pod) => pod.blockedMs === Infinity && pod.readyMs + RESPONDED_MS <= blockedMs;
+    const isWitness = (pod: Pod) => pod.blockedMs === Infinity && pod.readyMs <= blockedMs;
     return readyMs + RESPONDED_MS <= blockedMs && listReady(workload).some(isWitness);
   }
 }
