@@ -1,14 +1,14 @@
 /** Decides whether the end of a state is a recovery. If it is none, the entry says why the state is no longer reported. */
 import type { State } from "../../history/entry.ts";
-import type { Finding } from "../../model/health.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { MemberView } from "../../model/member.ts";
 import { parseHostPort } from "../../model/network/host-port.ts";
 import { PATH_TEXTS } from "../../model/path.ts";
 import { kindOf, type Recovery } from "../../model/problems.ts";
+import type { Endpoint } from "../../model/record.ts";
 import type { Problem } from "../../problems/problem.ts";
 import type { Table } from "../../resolve/table/table.ts";
-import { listFailedPods, type ObservedState, subjectOf } from "./states.ts";
+import { type FailedPods, listFailedPods, type ObservedState, subjectOf } from "./states.ts";
 
 /** What the daemon knows when a state is no longer observed. */
 export interface Situation {
@@ -104,26 +104,20 @@ function judgePods(
   { self, members, table }: Situation,
 ): string | undefined {
   if (failedPods === undefined) return "this replica does not observe it";
-  const cluster = members.some((each) => each.cluster === object) ? object : self;
-  const isStillReady = ({
-    service,
-    node,
-    address,
-  }: Pick<Finding, "service" | "node" | "address">): boolean => {
-    const host = address && parseHostPort(address)?.host;
-    return (service === undefined ? Iterator.from(table.values()) : [table.get(service)].values()).some(
-      (imported) =>
-        imported?.clusters
-          .find((each) => each.cluster === cluster)
-          ?.endpoints.some(
-            ({ endpoint }) =>
-              endpoint.ready &&
-              (node ?? endpoint.node) === endpoint.node &&
-              (host ?? endpoint.address) === endpoint.address,
-          ),
-    );
-  };
   if (listFailedPods({ code: code!, object: object! }, members).length > 0)
     return "another problem reports these pods";
-  return failedPods.some(isStillReady) ? undefined : "the failed pods are gone, or are no longer ready";
+  const cluster = members.some((each) => each.cluster === object) ? object! : self;
+  const isAnyReady = failedPods.some((pods) => hasReadyEndpoint(table, cluster, pods));
+  return isAnyReady ? undefined : "the failed pods are gone, or are no longer ready";
+}
+
+function hasReadyEndpoint(table: Table, cluster: string, { service, node, address }: FailedPods): boolean {
+  const host = address && parseHostPort(address)?.host;
+  const isMeant = (endpoint: Endpoint): boolean =>
+    (node === undefined || endpoint.node === node) && (host === undefined || endpoint.address === host);
+  const services = service === undefined ? [...table.values()] : [table.get(service)];
+  return services.some((imported) => {
+    const exporter = imported?.clusters.find((each) => each.cluster === cluster);
+    return exporter?.endpoints.some(({ endpoint }) => endpoint.ready && isMeant(endpoint));
+  });
 }

@@ -46,7 +46,10 @@ const FACTS: Partial<Record<ProblemCode, Partial<RecordedFacts>>> = {
     withdrawnImports: [{ service: CART, atMs: NOW_MS, exporters: [WEST], isNamespaceDeleted: false }],
   },
   ClusterDnsNotForwarding: {
-    dns: { ...dns, forwarding: [{ zone: "clusterset.local", state: "broken", reason: "NXDOMAIN" }] },
+    dns: {
+      ...dns,
+      forwarding: [{ zone: "clusterset.local", state: "broken", reason: "NXDOMAIN", servers: [] }],
+    },
   },
   DnsSelfCheckFailed: { dns: { ...dns, selfCheck: { ok: false, message: "no answer" } } },
   DnsNotSynced: { dns: { ...dns, synced: false }, self: { ...self, startedAtMs: 0 } },
