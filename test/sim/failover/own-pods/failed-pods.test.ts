@@ -36,6 +36,15 @@ test("a pod that has refused stays out while it is silent, and other pods of its
   assert.ok(scene.reached().includes("10.1.3.1"));
 });
 
+test("clients leave a pod that refuses after it has been silent for a minute", async () => {
+  await using scene = await startScene(THREE);
+  const endSilence = scene.network.fail(among(THREE.cart.slice(2)));
+  await scene.run(60_000);
+  endSilence();
+  scene.network.fail(among(THREE.cart.slice(2)), "refused");
+  await expectLeft(scene, "10.1.3.1");
+});
+
 for (const ageMs of [4_000, 5_500, 7_000]) {
   test(`clients leave a node that breaks ${ageMs} ms after the daemon has started`, async () => {
     await using scene = await startScene({ ...THREE, ageMs });
