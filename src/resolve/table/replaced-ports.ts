@@ -3,17 +3,12 @@ import type { ServiceName } from "../../model/names.ts";
 import { isPresent } from "../../model/pods.ts";
 import { countEndpoints, samplesOf } from "./compact-endpoints.ts";
 
-/** The pods of a cluster when it last got a pod with some port. */
-interface Baseline {
-  /** All ports of the pods with that port. */
-  readonly ports: ReadonlySet<string>;
-  /** The result of {@link countSuccessors}. */
-  readonly successors: number;
-}
+/** The names of all ports that the pods with some port had, when their cluster last got such a pod. */
+type Baseline = ReadonlySet<string>;
 
 /**
- * Notices that the last pods with a port were replaced by pods without it, as after a rollout that renames a container port. It is
- * no replacement if the pods of one port are scaled to zero, because no new pod appears that has only their other ports.
+ * Notices that the last pods with a port were replaced by pods without it, as after a rollout that renames a container port. Pods without
+ * the port are no replacement if such pods ran from the start, because they may belong to another workload.
  */
 export class ReplacedPorts {
   /** By service, and by cluster and port. Only for clusters that lack a port on some pods, or have no pods. */
@@ -42,8 +37,7 @@ export class ReplacedPorts {
             : (known?.get(key) ?? baselineOf(old, name));
         if (baseline === undefined) continue;
         baselines.set(key, baseline);
-        if (count === 0 && countSuccessors(exporter, name, baseline.ports) > baseline.successors)
-          replaced.add(name);
+        if (count === 0 && hasSuccessor(exporter, name, baseline)) replaced.add(name);
       }
     }
     if (baselines.size > 0) this.#baselines.set(service, baselines);
@@ -51,7 +45,7 @@ export class ReplacedPorts {
   }
 }
 
-/** The single pods behind a load balancer are not known. */
+/** Whether a cluster has no pods, or a pod that lacks a port. False behind a load balancer, where the ports of each pod are unknown. */
 function mayLackPort(exporter: ImportedCluster): boolean {
   const present = samplesOf(exporter).filter(({ endpoint }) => isPresent(endpoint));
   const isComplete =
@@ -59,19 +53,18 @@ function mayLackPort(exporter: ImportedCluster): boolean {
   return !isComplete && exporter.backingPods === undefined;
 }
 
-/** @returns undefined if no pod has the port */
+/** @returns undefined if no pod has the port, or some pods already look like successors */
 function baselineOf(exporter: ImportedCluster, port: string): Baseline | undefined {
   const pods = samplesOf(exporter).filter((each) => isPodWith(each, port));
   const ports = new Set(pods.flatMap((each) => each.ports.map(({ name }) => name)));
-  return pods.length === 0 ? undefined : { ports, successors: countSuccessors(exporter, port, ports) };
+  return pods.length === 0 || hasSuccessor(exporter, port, ports) ? undefined : ports;
 }
 
-/** Counts the pods that lack a port, and have no port that its former pods lacked. */
-function countSuccessors(exporter: ImportedCluster, port: string, formerPorts: ReadonlySet<string>): number {
-  return countEndpoints(
-    exporter,
+/** Whether a pod lacks the port, and has only other ports of the baseline. */
+function hasSuccessor(exporter: ImportedCluster, port: string, baseline: Baseline): boolean {
+  return samplesOf(exporter).some(
     ({ endpoint, ports }) =>
-      isPresent(endpoint) && ports.every(({ name }) => name !== port && formerPorts.has(name)),
+      isPresent(endpoint) && ports.every(({ name }) => name !== port && baseline.has(name)),
   );
 }
 

@@ -18,6 +18,8 @@ for (const [what, steps, expected] of [
   ["its own pods are scaled to zero", ["mmhh", "mm"], [INFO]],
   ["its own pods are scaled to zero, and the others up", ["mhh", "m", "m--m"], [INFO]],
   ["the pods with both ports are scaled to zero", ["mmb", "mm"], [INFO]],
+  ["they are scaled to zero, and the others are then restarted", ["mmb", "mm", "mm-m"], [INFO]],
+  ["they are scaled to zero after the others were scaled up", ["mmb", "mmbm", "mm-m"], [INFO]],
 ] as const)
   test(`the problem of a port is [${expected}] if ${what}`, async () => {
     await using east = new RecordingCluster();
