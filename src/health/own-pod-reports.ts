@@ -30,7 +30,7 @@ export function viewOfOwnPods(facts: OwnFacts): OwnPodsView {
     groups.values().flatMap(describeUnexplained),
     ({ kind }) => kind,
   );
-  // A node keeps its finding for a while after its last pod has left, because new pods there would fail too. That affects no client.
+  // Omit the finding about a node without pods. It is kept only for new pods there, and affects no client.
   const current = findings.filter(({ node }) => node === undefined || peer?.pods.byName.get(node)?.size);
   const refusals = findings.filter(({ mayBeIntended, isRecovering }) => mayBeIntended && !isRecovering);
   return {
@@ -87,7 +87,7 @@ function listSilentPods(
 }
 
 /**
- * Adds to the coverage of a service's local pods whether `status` warns of some of them.
+ * Sets `hasFailedPods` and `isOnSilentNode`, so that `explain` agrees with `status`.
  * @param groups the groups of that service in this cluster
  */
 export function withLocalFailures(

@@ -88,7 +88,7 @@ const RULES: readonly Rule[] = [
   },
 ];
 
-/** Lists the critical problems that can be folded under a code, also through other consequences. The code then gets their mark. */
+/** Lists the critical problems that can be folded under a code, directly or not. Each of them makes its incident critical. */
 export function listCriticalEffects(code: ProblemCode): readonly ProblemCode[] {
   const direct = RULES.filter(({ causes }) => causes.includes(code)).flatMap((rule) => rule.consequences);
   const critical = direct.filter((each) => PROBLEMS[each].severity === "critical");

@@ -13,7 +13,7 @@ import { type Problem, problemOf } from "./problem.ts";
 import { exportProblems, withdrawnProblem } from "./service-problems.ts";
 import { xdsProblems } from "./xds-problems.ts";
 
-/** The facts that are cheap enough to gather at rest. */
+/** The facts that the history needs. They must be cheap to gather, because an idle daemon gathers them too. */
 export interface RecordedFacts
   extends OwnFacts,
     Pick<StatusFacts, "nodes" | "refusingNodes" | "isReadyNodeDown" | "withdrawnImports"> {

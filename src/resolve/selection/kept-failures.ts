@@ -6,7 +6,7 @@ import { failureAt } from "./endpoint-failures.ts";
 import { isOnDownNode } from "./port-groups.ts";
 
 /**
- * Refusals that may be intended are no kept failure: they have a report of their own.
+ * Returns the failure of a local pod that cannot be left out. Refusals that may be intended are reported separately.
  * @param ports those that the clients use, with the numbers at which the pod listens
  */
 export function findKeptFailure(
