@@ -47,7 +47,7 @@ export function findScriptChange(today: Trace, release: Trace): string | undefin
 export function compareTraces(today: Trace, release: Trace, list: readonly IntendedDifference[]): Comparison {
   const intended = new Set<string>();
   const isUnintended = (difference: Difference): boolean => {
-    const entry = list.find(({ covers }) => covers(difference));
+    const entry = list.find((each) => each.covers(difference));
     if (entry !== undefined) intended.add(entry.name);
     return entry === undefined;
   };

@@ -28,7 +28,7 @@ export interface Trace {
 
 /** Until it is disposed of, `SimulatedDaemon.start` starts the given version, and the clusters of those daemons are observed. */
 export class Recording implements Disposable {
-  readonly #start = SimulatedDaemon.start;
+  readonly #start = SimulatedDaemon.start.bind(SimulatedDaemon);
   readonly #observers = new Map<VirtualClock, Observer>();
 
   constructor(version: Version) {

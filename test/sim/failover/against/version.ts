@@ -15,7 +15,7 @@ export const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
 const OLDEST = { commit: "1130928e", version: "0.10.0" };
 const DAEMON_FILE = "test/sim/failover/daemon.ts";
 /** The function as it was before a recording replaced it. */
-const START_TODAY = SimulatedDaemon.start;
+const START_TODAY = SimulatedDaemon.start.bind(SimulatedDaemon);
 
 /** The daemon of today, or of a release. Each release has its own `SimulatedDaemon`, which knows where its source files are. */
 export interface Version {
