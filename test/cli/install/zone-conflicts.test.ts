@@ -51,6 +51,8 @@ for (const [directives, isAdded] of [
   ["file clusterset.local corp.example", true],
   ["forward local 192.0.2.99", true],
   [TO_DAEMON, false],
+  [`forward . /etc/resolv.conf\n${TO_DAEMON}`, true],
+  [`forward svc.clusterset.local ${DAEMON}:53`, true],
   [`hosts /etc/hosts clusterset.local {\nfallthrough\n}\n${TO_DAEMON}`, false],
 ] as const)
   test(`install sees no conflict in ${JSON.stringify(directives)}`, async (t) => {
