@@ -43,6 +43,7 @@ test("join reports no connection from the last state that stopped daemons have l
   cluster.answer("name=causeway ", { items: [] });
   cluster.answer("/deployments/causeway", { spec: { replicas: 0 } });
   const output = await expectCommand("join --contexts=east,west", 1, /^✗ no daemon runs in east$/m);
+  assert.doesNotMatch(output, /the daemons keep trying/);
   assert.doesNotMatch(output, /✓ connected/);
 });
 
