@@ -157,9 +157,9 @@ async function addInstallFiles({ registry, image, out, source }: Release, scratc
       appendFileSync(join(chart, "Chart.yaml"), `sources: ${JSON.stringify([source.repository])}\n`);
   await runTool("helm", ["package", ...charts, `--destination=${out}/charts`]);
   const manifests = (...args: string[]) =>
-    runTool(process.execPath, ["src/cli/main.ts", "manifests", `--image=${image}`, ...args]);
+    runTool(process.execPath, ["src/cli/main.ts", "manifests", ...args]);
   writeFileSync(join(out, FILES.crds), await manifests("--only=crds"));
-  writeFileSync(join(out, FILES.manifests), await manifests("--only=daemon"));
+  writeFileSync(join(out, FILES.manifests), await manifests("--only=daemon", `--image=${image}`));
   console.log("✓ npm package, charts and manifests");
 }
 

@@ -37,7 +37,7 @@ export async function markAsUninstalled(api: ObjectApi, signal: AbortSignal): Pr
     if (isTrue(policy, "InEffect")) await write("FailoverPolicy", policy, policyStatus(policy));
 }
 
-/** The verdict `unknown` would make the next daemon discard `status.head`, with which it refuses older records of the cluster. */
+/** Peers become `unreachable`. With `unknown`, the next daemon would discard `status.head`, which it needs to refuse older records. */
 function memberStatus(member: Member): object {
   const path = { type: "PodsReachable", status: "Unknown", ...UNINSTALLED } as const;
   return {

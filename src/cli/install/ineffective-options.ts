@@ -1,6 +1,7 @@
-/** Finds the options of `install` that have no effect because of the objects in the cluster. */
+/** Finds the options of `install` that have no effect because of their values or the objects in the cluster. */
 import { NAMED_SETTINGS } from "../../config/config.ts";
 import type { Service } from "../../setup/object-types.ts";
+import { items } from "../../text/json.ts";
 import { DAEMON_CONTAINER } from "../common/replicas.ts";
 import { noEffectLine } from "../common/text.ts";
 import { findObject, type Installation } from "./installation.ts";
@@ -29,7 +30,10 @@ export function ineffectiveOptionLines(
 ): readonly string[] {
   const { type } = gossip.spec;
   const lacksLoadBalancer = values.internal === true && type !== "LoadBalancer";
+  const ranges = items(values["reverse-ranges"]);
+  const hasUnusedNone = ranges.includes("none") && ranges.some((range) => range !== "none");
   return [
+    ...(hasUnusedNone ? [noEffectLine("reverse-ranges none", "beside other ranges")] : []),
     ...(lacksLoadBalancer
       ? [noEffectLine("internal", `while Service causeway-gossip has the type ${type}`)]
       : []),

@@ -16,6 +16,7 @@ import type { Values } from "../arguments.ts";
 import { type Command, defineCommand } from "../common/command.ts";
 import type { Health } from "../common/health.ts";
 import type { Session } from "../common/session.ts";
+import { noEffectLine } from "../common/text.ts";
 import { parseChoice } from "../options.ts";
 import { print } from "../output.ts";
 
@@ -41,7 +42,7 @@ export const command: Command = defineCommand({
   options: OPTIONS,
   unused: [
     {
-      names: ["admission-policy"],
+      names: ["admission-policy", "image", "namespace", "daemon-namespace"],
       when: "with --only crds",
       applies: ({ only }) => only === "crds",
     },
@@ -82,6 +83,7 @@ async function run(
     throw usageError(
       "--admission-policy cannot be combined with a folder: it has the policy in components/admission-policy",
     );
+  if (folder !== "" && output.isJson) output.error(noEffectLine("output", "with a folder"));
   const files = filesOf(only, values["admission-policy"] ? [ADMISSION_POLICY_FILE] : []);
   const texts = new Map(files.map((file) => [file, readDeployFile(file, values.image, namespace)]));
   if (folder !== "")

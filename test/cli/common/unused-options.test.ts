@@ -20,6 +20,7 @@ test("a command names exactly the given options that have no effect", async () =
     ["install --issuer=vault"],
     ["joiner --interval=0 --daemon-namespace=mcs -o json", "daemon-namespace", "output"],
     ["manifests --only=crds --admission-policy --context=east", "admission-policy", "context"],
+    ["manifests --only=crds --image=causeway:1 -n mcs", "image", "namespace"],
     ["manifests --only=network-policies --admission-policy --image=causeway:1", "image"],
     ["certificate --renew --status-port=1", "status-port"],
     ["rotate-ca --compromised --yes", "yes"],
@@ -31,6 +32,21 @@ test("a command names exactly the given options that have no effect", async () =
     const named = Array.from(stderr.matchAll(/^! --(\S+) has no effect/gm), ([, name]) => name);
     assert.deepEqual(named, unused, line);
   }
+});
+
+test("manifests says that -o has no effect with a folder", async () => {
+  await using cluster = await fakeCluster({});
+  await expectCommand(`manifests -o json ${cluster.folder}/out`, 0, /--output has no effect with a folder/);
+});
+
+test("uninstall --hook names the one context that it uses", async () => {
+  await using _ = await fakeCluster({});
+  await expectCommand("uninstall --hook --contexts=east,west", 2, /uses only the first context, east$/m);
+});
+
+test("join refuses a --namespace in which ConfigMap causeway is missing", async () => {
+  await using _ = await fakeCluster({});
+  await expectCommand("join --contexts=east,west -n shop", 2, /has no ConfigMap causeway in namespace shop/);
 });
 
 test("with an empty --kubeconfig, a command that changes something names the file that it uses", async (t) => {

@@ -293,7 +293,7 @@ test("uninstall proceeds with a notice if it may not look for a daemon, or recor
   east.put(OWN, { status: { sequencer: "one", verdict: "connected" } });
   for (const words of ["/pods", "/leases", "/status"]) east.refusals.set(words, FORBIDDEN);
   await east.expect(
-    "uninstall --yes --drain=5",
+    "uninstall --yes --drain=60s",
     0,
     "…",
     "! ClusterSetMembers and FailoverPolicies may keep their last status: …",

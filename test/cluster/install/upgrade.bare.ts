@@ -78,7 +78,7 @@ async function configureReleased(
      sed -i 's/CLUSTER_ID/${cluster.id}/; s/ADDRESS_OF_THIS_CLUSTER/${own}/; s/ADDRESS_OF_ANOTHER_CLUSTER/${peer}/' previous/daemon.yaml
      kubectl apply -f previous/daemon.yaml
      kubectl -n causeway-system create secret generic causeway-tls --from-file=tls.crt --from-file=tls.key --from-file=ca.crt
-     causeway manifests --image ${IMAGE} --only crds > crds.yaml
+     causeway manifests --only crds > crds.yaml
      causeway manifests --image ${IMAGE} --only daemon > install.yaml
      kubectl -n causeway-system rollout status deployment causeway`,
     cluster,
