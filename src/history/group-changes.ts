@@ -58,8 +58,8 @@ class Causes {
 
   /** @returns undefined if the batch or the namespace has too many other causes */
   admit(change: Change): string | undefined {
-    const { service } = change;
-    const cause = factsKey(change);
+    const { service, causes = [] } = change;
+    const cause = [factsKey(change), ...causes.flatMap(({ symptom }) => symptom ?? []).sort()].join("|");
     if (service === undefined || this.#admitted.has(cause)) return cause;
     const count = this.#counts.get(namespaceOf(service)) ?? 0;
     if (count >= MAX_CAUSES.ofNamespace || this.#admitted.size >= MAX_CAUSES.total) return undefined;

@@ -8,7 +8,7 @@ import type { ServiceChange } from "./move-tracker.ts";
 interface Known {
   readonly view: ImportedService;
   readonly rule: string | undefined;
-  /** What has changed for its import since. */
+  /** The changes of the import since `view` was calculated. */
   ofImport: readonly Cause[];
   isLearning: boolean;
 }

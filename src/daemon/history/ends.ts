@@ -24,7 +24,7 @@ export interface Situation {
 
 type Judge = (state: ObservedState, situation: Situation) => string | undefined;
 
-/** Each returns why what had failed is not known to work again. */
+/** Each judge returns the reason why an end is no recovery, or undefined if it is one. */
 const JUDGES: Readonly<Record<Recovery, Judge>> = {
   condition: () => undefined,
   traffic: (_state, { hasPauseJustBegun }) => (hasPauseJustBegun ? "the checks are paused" : undefined),
@@ -98,7 +98,7 @@ function judgePath({ object }: State, { members }: Situation): string | undefine
     : `the state of the path is "${PATH_TEXTS[state]}"`;
 }
 
-/** A check also stops reporting the pods that Kubernetes has removed, or has marked as not ready. */
+/** Pods have recovered only if one is still ready, because a check also stops reporting pods that are removed or not ready. */
 function judgePods(
   { code, object, failedPods }: ObservedState,
   { self, members, table }: Situation,

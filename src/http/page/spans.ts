@@ -1,8 +1,9 @@
-import { beginsState, type Level, type ReportedEntry, topicKey } from "../../history/entry.ts";
+import { beginsState, faultsOf, type Level, type ReportedEntry, topicKey } from "../../history/entry.ts";
 import { servicesText } from "../../history/history-text.ts";
 import { SAME_CHANGE_MS } from "../../history/merge.ts";
 import type { HistoryDocument } from "../../history/report.ts";
 import { kindOf, type ProblemCode } from "../../model/problems.ts";
+import { forPortsText } from "../../resolve/moves/causes.ts";
 import { listText } from "../../text/printable.ts";
 
 const OUTAGES: ReadonlySet<string> = new Set<ProblemCode>([
@@ -128,8 +129,10 @@ function lanesOf(
   return [{ lane: object !== undefined && (kind !== "problem" || clusters.has(object)) ? object : recorder }];
 }
 
-function stateOf({ kind, code = "", level, object, count, unwritten }: ReportedEntry): string {
-  if (OUTAGES.has(code) || (kind === "move" && level === "critical")) return "no working endpoint";
+function stateOf(entry: ReportedEntry): string {
+  const { kind, code = "", level, object, count, unwritten } = entry;
+  if (OUTAGES.has(code) || (kind === "move" && level === "critical"))
+    return `no working endpoint${forPortsText(listLostPorts(entry))}`;
   switch (kind) {
     case "gap":
       return "not recorded";
@@ -144,4 +147,10 @@ function stateOf({ kind, code = "", level, object, count, unwritten }: ReportedE
     default:
       return kindOf(code).title;
   }
+}
+
+/** @returns undefined if all ports are lost, or the entry does not name them */
+function listLostPorts(entry: ReportedEntry): readonly string[] | undefined {
+  const ports = faultsOf(entry)?.flatMap(({ kind, port }) => (kind === "portDown" ? (port ?? []) : []));
+  return ports?.length ? ports : undefined;
 }

@@ -147,3 +147,18 @@ test("a deleted Service whose ServiceExport stays is named as the cause", async 
     `- shop/cart: Traffic moved from east, west to west: ${EAST} has lost the Service of its ServiceExport`,
   ]);
 });
+
+test("an outage that changes its code while no daemon runs has not recovered", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setPods(CART, []);
+  const first = await east.start();
+  east.setWest({ isReady: false });
+  await east.pass(20);
+  await east.stop(first);
+  east.setWest({ isReady: true, verdict: "unreachable" });
+  await east.start();
+  await east.pass(60);
+  assert.deepEqual((await linesWith(east, "NothingReady")).slice(1), [
+    "- shop/cart: NothingReady is no longer reported: NoReachableEndpoint applies now",
+  ]);
+});

@@ -1,6 +1,7 @@
 /** A failover is ongoing for as long as the state shows it, whether or not traffic has moved. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { buildTimeline } from "../../../src/http/page/timeline.ts";
 import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
@@ -240,5 +241,40 @@ test("an attached Service gets the moves and the Events of its import, and is no
   assert.equal(
     [...daemon.pipeline.shifts.values()].reduce((a, b) => a + b),
     eventsOf("ServiceImport").length,
+  );
+});
+
+test("services whose pods fail together in different ways keep their own causes", async () => {
+  const [ORDERS, USERS] = [parseServiceName("shop/orders"), parseServiceName("shop/users")];
+  const exportsOf = (ready: number) =>
+    [ORDERS, USERS].map((service, at) => makeState(WEST, { service }, podsOf(3 + at, ready, 2 + at)));
+  await using east = new RecordingCluster();
+  east.cluster.setPods(CART, []);
+  east.setWest({ others: exportsOf(3) });
+  await east.start();
+  east.setWest({ pods: [], others: exportsOf(0) });
+  await east.pass(20);
+  const [ofCart, ofOthers] = (await listMoves(east)).toSorted();
+  assert.match(ofCart!, /^✗ shop\/cart: .*: west has no endpoints \(ongoing\)$/);
+  assert.match(ofOthers!, /^✗ shop\/orders, shop\/users: .*: west has 0 of \d endpoints ready/);
+});
+
+test("a port that only the own pods have does not hide the failover of an attached Service", async () => {
+  await using east = new RecordingCluster([
+    { ...HTTP, targetPort: 8080 },
+    { ...METRICS, targetPort: 9090 },
+  ]);
+  east.cluster.annotate("cart", { "causeway.dev/attach": "cart" });
+  const { recorder } = await east.start();
+  east.cluster.setPods(CART, podsOf(1, 0, 1));
+  await east.pass(20);
+  assert.match(
+    (await listOngoing(east)).find((line) => line.includes("Service "))!,
+    /to nothing for port metrics, and from own cluster to west .* for port http: east has 0 of 1 /,
+  );
+  const { headlines } = buildTimeline([await recorder.report({})], "");
+  assert.deepEqual(
+    new Set(headlines.map(({ label }) => label)),
+    new Set(["no working endpoint for port metrics (clients in east)"]),
   );
 });
