@@ -105,6 +105,23 @@ test("no node is blamed after the leader's node was cut off for a moment", async
   }
 });
 
+test("a pod behind an old policy does not prolong the misses of its node after the leader's node was cut off", async () => {
+  const cart = [...podsOn(2, 1, 3, 4, 5), ...podsOn(3, 1, 3)];
+  const blocked = podsOn(1, 3, 5);
+  for (const downMs of [12_800, 19_300]) {
+    await using scene = await startScene({
+      cart,
+      web: [...blocked, ...podsOn(1, 2)],
+      api: podsOn(4, 1, 2, 3),
+      prepare: ({ network }) => network.fail(among(blocked), "rejected"),
+    });
+    const repair = scene.network.fail(onNodes(1, 2, 3, 5));
+    await scene.run(downMs);
+    repair();
+    await expectAtHome(scene, cart, 6_000);
+  }
+});
+
 test("a pod with hostNetwork keeps its traffic on a node whose pod network is broken, and explain does not blame it", async () => {
   const cart = [podAt("192.168.3.1")];
   await using scene = await startScene({
