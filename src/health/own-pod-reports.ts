@@ -1,5 +1,5 @@
 // What the health check reports about the pods of this cluster.
-import { type Coverage, type Finding, isSparedLocally } from "../model/health.ts";
+import type { Coverage, Finding, FindingsOf } from "../model/health.ts";
 import type { ImportedCluster } from "../model/imported-service.ts";
 import { MAX_LISTED, type OwnPodsView, type UnexplainedPort } from "../model/path.ts";
 import type { Table } from "../resolve/table/table.ts";
@@ -94,11 +94,10 @@ export function withLocalFailures(
   coverage: Coverage,
   facts: OwnFacts,
   groups: readonly Group[],
-  { record, endpoints }: ImportedCluster,
+  { endpoints }: ImportedCluster,
+  findingsOf: FindingsOf | undefined,
 ): Coverage {
-  const findingsOf = Findings.of(facts.findings).forService(record.service);
-  const isFailure = (finding: Finding) =>
-    !finding.isRecovering && !finding.mayBeIntended && !isSparedLocally(record, finding);
+  const isFailure = ({ isRecovering, mayBeIntended }: Finding) => !isRecovering && !mayBeIntended;
   const hasFinding = endpoints.some(
     ({ endpoint, ports }) => endpoint.ready && findingsOf?.(endpoint, ports).some(isFailure),
   );

@@ -101,3 +101,15 @@ for (const [downMs, upMs] of [
     await expectLeft(scene, "10.1.3.1");
   });
 }
+
+test("clients leave a pod on a broken node that an operator lists in its own EndpointSlice", async () => {
+  await using scene = await startScene({
+    cart: [],
+    web: THREE.web,
+    api: podsOn(3, 1, 2, 3),
+    prepare: ({ cluster }) => cluster.setMachines(CART, THREE.cart),
+  });
+  scene.network.fail(onNodes(3));
+  await scene.run(ENDPOINT_MS);
+  assert.deepEqual(scene.reached(), ["10.1.1.1", "10.1.2.1"]);
+});
