@@ -23,6 +23,8 @@ test("a command names exactly the given options that have no effect", async () =
     ["manifests --only=crds --image=causeway:1 -n mcs", "image", "namespace"],
     ["manifests --only=network-policies --admission-policy --image=causeway:1", "image"],
     ["certificate --renew --status-port=1", "status-port"],
+    ["certificate --timeout=1s", "timeout"],
+    ["certificate --renew --timeout=1s"],
     ["rotate-ca --compromised --yes", "yes"],
     ["rotate-ca --finish --yes"],
     ["uninstall --drain=soon --hook --force", "force"],
