@@ -21,6 +21,11 @@ export function isOldMove({ kind, causes, message }: Entry): boolean {
   return kind === "move" && causes === undefined && message.startsWith("Traffic moved");
 }
 
+/** Rewords a move of any version, because no field has the texts of its causes. A message with another beginning stays as it is. */
+export function unwrittenMoveText({ message }: Entry): string {
+  return message.replace(/^Traffic moved/, "Traffic should have moved");
+}
+
 /**
  * The faults that the entries of a service's last failover name. A later entry about a cluster replaces an earlier one.
  * @param moves all entries of the kind `move`, the oldest first

@@ -1,9 +1,8 @@
 import { namespaceOf, type ServiceName } from "../model/names.ts";
 import type { ProblemCode } from "../model/problems.ts";
-import { MOVED } from "../resolve/moves/causes.ts";
 import { listText } from "../text/printable.ts";
 import { beginsState, type Entry, mayOmit, type ReportedEntry } from "./entry.ts";
-import { isOldMove } from "./old-sentences.ts";
+import { isOldMove, unwrittenMoveText } from "./old-sentences.ts";
 
 /** The problems that keep a move from the EndpointSlices, and how long after the move each can be detected. */
 const DETECTION_MS: ReadonlyMap<string | undefined, number> = new Map<ProblemCode, number>([
@@ -58,7 +57,7 @@ function correctMessage(move: Entry, failures: readonly Entry[]): string | undef
   }
   const affected = move.services.filter((each) => certain.some((failure) => affects(failure, move, each)));
   return affected.length === move.services.length
-    ? `Traffic should have moved${move.message.slice(MOVED.length)}. Writes to Kubernetes failed (${codesText(certain)})`
+    ? `${unwrittenMoveText(move)}. Writes to Kubernetes failed (${codesText(certain)})`
     : `${move.message}. Writes to Kubernetes failed for ${listText(affected)} (${codesText(certain)})`;
 }
 
