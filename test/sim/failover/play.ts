@@ -3,6 +3,7 @@ import { TURN_BUDGET_MS } from "../../../src/runtime/event-loop.ts";
 import { seededRandom } from "../world/random.ts";
 import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
 import { DAY_STEPS, DayWorld } from "./day/day-world.ts";
+import { INCIDENT_STEPS, IncidentWorld } from "./day/incident-world.ts";
 import { QUIET_STEPS, QuietWorld } from "./day/quiet-world.ts";
 import { TAKEOVER_STEPS, TakeoverWorld } from "./half-failures/takeover-world.ts";
 import { HARMLESS_STEPS, HarmlessWorld } from "./harmless/harmless-world.ts";
@@ -47,6 +48,7 @@ export const WORLDS = {
   day: (seed) => play(seed, new DayWorld(`day ${seed}`), DAY_STEPS),
   quiet: (seed) => play(seed, new QuietWorld(`quiet ${seed}`), QUIET_STEPS),
   harmless: (seed) => play(seed, new HarmlessWorld(`harmless ${seed}`), HARMLESS_STEPS),
+  incidents: (seed) => play(seed, new IncidentWorld(`incidents ${seed}`), INCIDENT_STEPS),
   terms: (seed) => play(seed, new TermWorld(`terms ${seed}`), TERM_STEPS),
   takeovers: (seed) => play(seed, new TakeoverWorld(`takeovers ${seed}`), TAKEOVER_STEPS),
   laws: async (seed) => void (await checkLaws(seed)),

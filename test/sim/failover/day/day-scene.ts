@@ -10,8 +10,9 @@ import {
   TERM_ANNOTATION,
 } from "../../../../src/model/well-known-labels.ts";
 import type { Random } from "../../../../src/runtime/random.ts";
+import { defined, fields } from "../../../../src/text/json.ts";
 import { CHECK_PORT, Network } from "../../../health/network.ts";
-import { CRDS, memberView } from "../../../kubernetes/world.ts";
+import { CRDS, MEMBERS, memberView } from "../../../kubernetes/world.ts";
 import { CART, EAST, HTTP, WEST } from "../../../resolve/builders.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 import type { PodPort } from "../cluster.ts";
@@ -21,8 +22,8 @@ import { type Outputs, SERVICE_ENTRIES } from "../judge/clients.ts";
 import { judge } from "../judge/judge.ts";
 import { maxLeftOut } from "../judge/policy.ts";
 import { type ClusterFacts, Script } from "../judge/script.ts";
-import type { Export, Pod, Truth } from "../judge/truth.ts";
-import { checkHistory } from "../judge-history.ts";
+import type { Export, Fault, Pod, Truth } from "../judge/truth.ts";
+import { checkFailovers, checkHistory } from "../judge-history.ts";
 import { JudgeError } from "../judge-scene.ts";
 import { OutputReader } from "../outputs.ts";
 import { SECOND_MS } from "../scene.ts";
@@ -31,6 +32,7 @@ import type { Contact } from "../west.ts";
 import { BLOG, DaySite } from "./day-site.ts";
 
 export const HTTP_PORT: PodPort = { ...HTTP, targetPort: 8080 };
+export const ADMIN_PORT: PodPort = { name: "admin", protocol: "TCP", port: 9090, targetPort: 9090 };
 /** The health check finds failed pods within this time. */
 const REACTION_MS = 15_000;
 /** After this time, a new daemon has ended the stored failures that are over. */
@@ -52,11 +54,15 @@ export class DayScene implements AsyncDisposable {
   readonly sites: readonly DaySite[];
   /** Description of each step, for error messages. */
   readonly steps: string[] = [];
+  /** The policy at the start. */
   readonly rules: FailoverRules;
+  policy: FailoverRules | undefined;
   access: Access;
   primary: DaySite | undefined;
   /** Whether a rule at the pods of shop/cart in west refuses only the daemon. */
   refusesDaemon = false;
+  /** Whether all pods of west time out. */
+  isWestDown = false;
   /** Whether a ready pod does not listen at a port yet. */
   isStarting: (address: HostPort) => boolean = () => false;
   /** Whether the rules are checked. */
@@ -88,6 +94,7 @@ export class DayScene implements AsyncDisposable {
     this.access = { prefix: this.west.prefix };
     this.#outputs = new OutputReader(EAST, this.east.cluster.api);
     this.rules = rules;
+    this.policy = rules;
     this.isChecked = isChecked;
     this.#random = random;
     this.#network = new Network(this.clock, random);
@@ -96,6 +103,10 @@ export class DayScene implements AsyncDisposable {
 
   get isConnected(): boolean {
     return this.#contact.verdict === "connected";
+  }
+
+  get #isPaused(): boolean {
+    return this.clock.wall() < this.#pauseEndMs;
   }
 
   async begin(): Promise<void> {
@@ -170,12 +181,12 @@ export class DayScene implements AsyncDisposable {
   setAccess(access: Access): void {
     const { prefix, refused } = access;
     const { cluster } = this.east;
-    const [from, to] = [`${this.west.prefix}0.0/16`, `${prefix}0.0/16`];
     this.note(`access to west: ${JSON.stringify(access)}`);
     this.#isReaddressed ||= prefix !== this.access.prefix;
     this.access = access;
-    cluster.setMember(WEST, {
-      ...(from !== to && { translatedRanges: [{ from, to }] }),
+    const [from, to] = [`${this.west.prefix}0.0/16`, `${prefix}0.0/16`];
+    this.#editMember(this.west, {
+      translatedRanges: from === to ? undefined : [{ from, to }],
       grants: {
         namespaces: refused === "namespace" ? ["blog"] : ["blog", "shop"],
         addresses: [refused === "addresses" ? "10.250.0.0/16" : to],
@@ -192,7 +203,20 @@ export class DayScene implements AsyncDisposable {
     this.note(`the checks are paused for ${seconds} s`);
     this.#pauseEndMs = this.clock.wall() + seconds * SECOND_MS;
     const pause = { expiresAt: new Date(this.#pauseEndMs).toISOString() };
-    this.east.cluster.setMember(EAST, seconds > 0 ? { pause } : {});
+    this.#editMember(this.east, { pause: seconds > 0 ? pause : undefined });
+  }
+
+  setWeight(site: DaySite, weight: number | undefined): void {
+    this.note(`the weight of ${site.id} is ${weight ?? "removed"}`);
+    site.weight = weight;
+    this.#editMember(site, { weight });
+  }
+
+  /** Applies the policy of east, or deletes it. */
+  setPolicy(policy: FailoverRules | undefined): void {
+    this.note(`the policy is ${policy ? JSON.stringify(policy.tiers) : "deleted"}`);
+    this.policy = policy;
+    this.east.cluster.setRules(CART, policy);
   }
 
   /** Runs `promote --force` with both contexts, or `promote --clear`. */
@@ -232,11 +256,16 @@ export class DayScene implements AsyncDisposable {
     );
   }
 
-  /** @param more what only the caller knows about a cluster */
+  /**
+   * Judges the traffic. If the scene is stable, also compares the ongoing failovers with it.
+   * @param more what only the caller knows about a cluster
+   */
   async judge(more?: (site: DaySite) => Partial<Export>): Promise<Outputs> {
     const { truth, outputs } = await this.observe(more);
     const violations = this.isJudged ? judge(truth, outputs) : [];
     if (violations.length > 0) throw new JudgeError(violations);
+    const scene = { clock: this.clock, service: CART };
+    await checkFailovers(scene, this.east.daemon!.history!, this.#script, { truth, outputs });
     return outputs;
   }
 
@@ -259,8 +288,8 @@ export class DayScene implements AsyncDisposable {
       service: CART,
       isHeadless: false,
       self: { cluster: EAST, ...PLACE },
-      rules: this.rules,
-      isPaused: this.clock.wall() < this.#pauseEndMs,
+      rules: this.policy,
+      isPaused: this.#isPaused,
       isAlone: !this.isConnected,
       primaries: this.primary && [this.primary.id],
       exports: (this.access.refused ? [this.east] : this.sites).map((site) => ({
@@ -271,27 +300,42 @@ export class DayScene implements AsyncDisposable {
     return { truth, outputs: await this.#outputs.read(this.east.daemon!) };
   }
 
+  /** Changes fields of a ClusterSetMember in east. The value undefined removes a field. */
+  #editMember({ id }: DaySite, changes: Parameters<typeof defined>[0]): void {
+    const { cluster } = this.east;
+    cluster.setMember(id, fields(defined({ ...fields(cluster.api.get(MEMBERS, id)?.spec), ...changes })));
+  }
+
+  #isDrained({ annotations }: DaySite): boolean {
+    const drain = annotations.get(DRAIN_ANNOTATION);
+    return drain === "true" || Date.parse(drain ?? "") > this.clock.wall();
+  }
+
   #noteActions(): void {
-    const nowMs = this.clock.wall();
     const clusters = new Map(this.sites.map((site) => [site.id, this.#factsOf(site)]));
-    this.#script.update({ clusters, isPaused: nowMs < this.#pauseEndMs }, nowMs);
+    const policy = JSON.stringify(this.policy ?? "none");
+    this.#script.update({ clusters, isPaused: this.#isPaused, policy }, this.clock.wall());
   }
 
   #factsOf(site: DaySite): ClusterFacts {
     const isWest = site === this.west;
-    const drain = site.annotations.get(DRAIN_ANNOTATION);
     const refusing = site.ready.filter(
       (host) =>
-        (isWest && this.refusesDaemon) ||
+        (isWest && (this.refusesDaemon || this.isWestDown)) ||
+        site.refusedPorts.size > 0 ||
         this.#ports.some(({ targetPort }) => this.isStarting({ host, port: targetPort })),
     );
-    const works = (address: string) => site.pods.get(address) === "ready" && !refusing.includes(address);
+    const works = (address: string) =>
+      site.pods.get(address) === "ready" &&
+      !refusing.includes(address) &&
+      !site.cluster.lackedPorts.has(address);
     const present = [...site.pods.keys()].filter((address) => site.pods.get(address) !== "terminating");
     return {
       isConnected: !isWest || this.#contact.verdict !== "unreachable",
       isExported: true,
       isGranted: !isWest || this.access.refused === undefined,
-      isDrained: drain === "true" || Date.parse(drain ?? "") > this.clock.wall(),
+      isDrained: this.#isDrained(site),
+      hasZeroWeight: site.weight === 0,
       working: present.filter(works),
       broken: present.filter((address) => !works(address)),
       refusing,
@@ -320,22 +364,38 @@ export class DayScene implements AsyncDisposable {
       isSilent ? this.#received : site.pods,
       ([address, state]): Pod => ({
         address: this.#translate(address),
-        ports: this.#ports.map(({ targetPort, ...port }) => ({ ...port, port: targetPort })),
+        ports: this.#ports
+          .filter(({ name }) => name !== site.cluster.lackedPorts.get(address))
+          .map(({ targetPort, ...port }) => ({ ...port, port: targetPort })),
         state,
         faults: site.pods.has(address) ? [] : faults,
       }),
     );
     const goneCount = pods.filter((pod) => pod.faults.length > 0).length;
     const mustLeave =
-      isSilent && (!this.isChecked || this.#isReaddressed || goneCount > maxLeftOut(this, pods.length));
+      isSilent && (!this.#isSeen(site) || this.#isReaddressed || goneCount > maxLeftOut(this, pods.length));
     return {
       cluster: site.id,
       ...PLACE,
       ports: this.#ports.map(({ targetPort: _targetPort, ...port }) => port),
       pods,
       mostPods: site.mostPods,
-      faults: mustLeave ? faults : [],
+      isDrained: this.#isDrained(site),
+      weight: site.weight,
+      faults: [...(mustLeave ? faults : []), ...this.#listVisibleFaults(site)],
     };
+  }
+
+  /** Whether the results of the health check count for the pods of a cluster. */
+  #isSeen(site: DaySite): boolean {
+    return !this.#isPaused && (site === this.east || this.isChecked);
+  }
+
+  #listVisibleFaults(site: DaySite): readonly Fault[] {
+    if (site === this.west && this.isWestDown) return [{ kind: "clusterDown" }];
+    return this.#isSeen(site)
+      ? Array.from(site.refusedPorts, (port) => ({ kind: "serviceFailed", port }))
+      : [];
   }
 
   #translate(address: string): string {
@@ -347,11 +407,13 @@ export class DayScene implements AsyncDisposable {
   #resultAt({ host, port }: HostPort): Result | undefined {
     const { east, west, access } = this;
     if (this.isStarting({ host, port })) return "refused";
-    if (host.startsWith(east.prefix)) return undefined;
-    if (!host.startsWith(access.prefix)) return "timedOut";
+    const name = this.#ports.find(({ targetPort }) => targetPort === port)?.name ?? "";
+    if (host.startsWith(east.prefix))
+      return east.pods.has(host) && east.refusedPorts.has(name) ? "refused" : undefined;
+    if (!host.startsWith(access.prefix) || this.isWestDown) return "timedOut";
     const address = host.replace(access.prefix, west.prefix);
     if (west.pods.get(address) === "unready") return "refused";
-    if (this.refusesDaemon && west.pods.has(address)) return "refused";
+    if ((this.refusesDaemon || west.refusedPorts.has(name)) && west.pods.has(address)) return "refused";
     const exists =
       west.pods.has(address) ||
       west.blog.has(address) ||

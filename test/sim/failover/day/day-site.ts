@@ -27,6 +27,10 @@ export class DaySite {
   readonly blog = new Set<string>();
   /** The annotations that the script has set on the ServiceExport shop/cart. */
   readonly annotations = new Map<string, string | undefined>();
+  /** The names of the ports at which its pods of shop/cart refuse all connections. */
+  readonly refusedPorts = new Set<string>();
+  /** The weight of its ClusterSetMember in east. */
+  weight: number | undefined;
   daemon: SimulatedDaemon | undefined;
   mostPods = 0;
   #addressCount = 0;

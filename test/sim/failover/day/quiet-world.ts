@@ -6,7 +6,7 @@ import { CART, EAST, WEST } from "../../../resolve/builders.ts";
 import { between, pick, seededRandom } from "../../world/random.ts";
 import { listClients } from "../judge/clients.ts";
 import { SECOND_MS } from "../scene.ts";
-import { DayScene, HTTP_PORT } from "./day-scene.ts";
+import { ADMIN_PORT, DayScene, HTTP_PORT } from "./day-scene.ts";
 import type { DaySite } from "./day-site.ts";
 import { Deployment, type Strategy } from "./deployment.ts";
 
@@ -14,7 +14,6 @@ export const QUIET_STEPS = 4;
 /** Seconds from the end of one change to the start of the next. */
 const PAUSES = [75, 75, 90, 150];
 const MAX_PODS = 20;
-const ADMIN_PORT = { name: "admin", protocol: "TCP", port: 9090, targetPort: 9090 } as const;
 /** A pod without a readiness probe listens at most this long after it is ready. */
 const MAX_LISTEN_SECONDS = 8;
 /** From then until its hold has ended, and traffic has returned. */

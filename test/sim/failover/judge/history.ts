@@ -38,6 +38,9 @@ const WORDINGS: readonly Wording[] = [
   { pattern: /is revoked|no longer granted|cannot be used from here/, names: ["refuse"] },
   { pattern: /no longer drained|back in use/, names: ["undrain"] },
   { pattern: /is draining/, names: ["drain"] },
+  { pattern: /has weight 0/, names: ["zeroWeight"] },
+  { pattern: /has weight/, names: ["restoreWeight"] },
+  { pattern: /FailoverPolicy|it now uses/, names: ["changePolicy"] },
   { pattern: /are paused/, names: ["pause"] },
   { pattern: /pause has ended/, names: ["resume"] },
   {

@@ -6,6 +6,7 @@ export interface ClusterFacts {
   readonly isExported: boolean;
   readonly isGranted: boolean;
   readonly isDrained?: boolean;
+  readonly hasZeroWeight?: boolean;
   /** The addresses of its working pods. */
   readonly working: readonly string[];
   /** The addresses of the pods that are not ready, or fail the health check. */
@@ -21,6 +22,8 @@ export interface ClusterFacts {
 export interface Facts {
   readonly clusters: ReadonlyMap<string, ClusterFacts>;
   readonly isPaused?: boolean;
+  /** Changes with each edit of the policy. */
+  readonly policy?: string;
 }
 
 /** For each state that a script can change: the action that ends it, and the one that begins it. */
@@ -29,12 +32,14 @@ const SWITCHES = {
   isExported: ["unexport", "export"],
   isGranted: ["refuse", "grant"],
   isDrained: ["undrain", "drain"],
+  hasZeroWeight: ["restoreWeight", "zeroWeight"],
 } as const;
 
 export type ActionKind =
   | (typeof SWITCHES)[keyof typeof SWITCHES][number]
   | "breakPods"
   | "changePods"
+  | "changePolicy"
   | "promote"
   | "replace"
   | "pause"
@@ -75,11 +80,17 @@ export class Script {
   #facts: Facts = { clusters: new Map() };
   #observedMs = 0;
 
+  /** The time of the last action. */
+  get changedMs(): number {
+    return this.actions.at(-1)?.atMs ?? 0;
+  }
+
   /** Derives the actions from what has changed since the last call. */
   update(facts: Facts, atMs: number): void {
     const before = this.#facts;
     this.#facts = facts;
     if (!before.isPaused !== !facts.isPaused) this.#switch(["resume", "pause"], facts.isPaused, atMs);
+    if (before.policy !== facts.policy) this.actions.push({ kind: "changePolicy", atMs });
     for (const [cluster, is] of facts.clusters) {
       const was = before.clusters.get(cluster) ?? { ...ABSENT, identity: is.identity };
       for (const field of Object.keys(SWITCHES) as (keyof typeof SWITCHES)[])

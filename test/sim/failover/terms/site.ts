@@ -371,6 +371,15 @@ export class Site implements Member {
     };
   }
 
+  /** Undefined if the script cannot tell which exports the site may use. */
+  get certainTruth(): Truth | undefined {
+    const [only, ...others] = this.knowledge.candidates;
+    const isWithheld = this.visible.some(({ hasForgotten, isEmptied }) => hasForgotten || isEmptied !== "no");
+    if (others.length > 0 || isWithheld) return undefined;
+    if (only?.primary === undefined) return this.truth(undefined);
+    return this.truth(this.visible.flatMap(({ site }) => (site === only.primary ? site.id : [])));
+  }
+
   get #annotations(): Readonly<Record<string, string>> {
     return this.annotation === undefined ? {} : { [TERM_ANNOTATION]: this.annotation.value };
   }

@@ -11,7 +11,7 @@ import { makeState } from "../../../resolve/builders.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { type Log, logOf, memberRecord } from "../gossip.ts";
 import { Promotion, spreadPromotions } from "../judge/promotions.ts";
-import { checkHistory } from "../judge-history.ts";
+import { checkFailovers, checkHistory } from "../judge-history.ts";
 import { SECOND_MS, WRITTEN_MS } from "../scene.ts";
 import { expectNone, judgeSites, judgeStart, watchWrite } from "./judge-sites.ts";
 import { type Annotation, type Backup, Site } from "./site.ts";
@@ -229,6 +229,12 @@ export class TermScene implements AsyncDisposable {
         reactionMs: REACTION_MS,
         firstFaultMs,
         healed,
+      });
+      const truth = site.certainTruth;
+      if (truth === undefined) continue;
+      await checkFailovers(this, site.daemon.history, site.script, {
+        truth,
+        outputs: await site.readOutputs(),
       });
     }
   }

@@ -1,0 +1,120 @@
+/** Compares the ongoing failovers of a history with the state of a scene that has been stable for {@link STABLE_MS}. */
+import type { ReportedEntry } from "../../../../src/history/entry.ts";
+import { type Client, listClients, type Outputs } from "./clients.ts";
+import { type Case, caseOf } from "./judge.ts";
+import { isTakenOut, tierOf } from "./policy.ts";
+import { hasFailed, listTargets } from "./targets.ts";
+import type { Export, Truth } from "./truth.ts";
+
+export const STABLE_MS = 60_000;
+/** The history follows only these clients. */
+const KINDS: readonly Client["kind"][] = ["ClusterSet IP", "headless DNS", "attached Service"];
+
+/** Whether a fault keeps the clients of a port from a cluster. `unclear`: the script cannot tell, or the manual allows both. */
+type Finding =
+  | { readonly kind: "none" | "unclear" }
+  | { readonly kind: "fault"; readonly port: string; readonly text: string };
+
+/**
+ * A service must have an ongoing failover if, and only if, a fault keeps its clients from a cluster. The truth must have only the faults
+ * that the checks can see.
+ * @returns a message for each violation
+ */
+export function judgeFailovers(
+  truth: Truth,
+  outputs: Outputs,
+  entries: readonly ReportedEntry[],
+): readonly string[] {
+  const clients = listClients(truth, outputs).filter(
+    ({ kind, detail }) => KINDS.includes(kind) && !detail.endsWith("only ready endpoints"),
+  );
+  const byObject = Map.groupBy(clients, ({ attached }) => attached?.object ?? truth.service);
+  return [...byObject].flatMap(([object, all]) => {
+    const findings = all.flatMap((client) => findFaults(caseOf(truth, client)));
+    const ongoing = entries.filter((entry) => isOngoingFailover(entry, object));
+    const violation = compare(findings, ongoing, all);
+    return violation === undefined ? [] : `${object} ${violation}`;
+  });
+}
+
+function isOngoingFailover({ kind, lasting, attached, services }: ReportedEntry, object: string): boolean {
+  const objects = services.map((service) => (attached ? `Service ${service}` : service));
+  return kind === "move" && lasting === true && objects.includes(object);
+}
+
+function compare(
+  findings: readonly Finding[],
+  ongoing: readonly ReportedEntry[],
+  clients: readonly Client[],
+): string | undefined {
+  const faults = findings.filter((each) => each.kind === "fault");
+  const isClear = findings.every(({ kind }) => kind !== "unclear");
+  const messages = ongoing.map(({ message }) => message).join(" / ");
+  const [fault] = faults;
+  if (fault === undefined)
+    return isClear && ongoing.length > 0 ? `has an ongoing failover without a fault: ${messages}` : undefined;
+  if (ongoing.length === 0) return `has no ongoing failover, although ${fault.text}`;
+  const isOfOnePort =
+    isClear &&
+    faults.every(({ port }) => port === fault.port) &&
+    clients.some(({ port }) => port.name !== fault.port);
+  if (isOfOnePort && !new RegExp(`\\b${fault.port}\\b`).test(messages))
+    return `has an ongoing failover that does not name its only port, ${fault.port}: ${messages}`;
+  return undefined;
+}
+
+/** Without any fault, the clients would use the nearest tier that no decision has taken out of use. So only its faults count. */
+function findFaults(each: Case): readonly Finding[] {
+  const { truth, client, used } = each;
+  const hasOwnPods = client.attached?.hasOwnPods === true;
+  const own = truth.exports.find(({ cluster }) => hasOwnPods && cluster === truth.self.cluster);
+  // Own pods that are not exported come before all tiers.
+  if (hasOwnPods && own === undefined) return [{ kind: truth.unexportedPods?.length ? "none" : "unclear" }];
+  const wanted = truth.exports.filter((of) => isWanted(truth, of));
+  const nearestRank = Math.min(...wanted.map((of) => rankOf(each, of)));
+  const nearest = wanted.filter((of) => rankOf(each, of) === nearestRank);
+  if (nearest.length === 0)
+    return [{ kind: used.some(({ outcome }) => outcome === "works") ? "none" : "unclear" }];
+  const findings = nearest.map((of) => findFault(each, of, nearest));
+  // Own pods get traffic despite any decision, so their failure moves traffic even if it is settled.
+  const hasSettledFault = own && !nearest.includes(own) && findFault(each, own, nearest).kind !== "none";
+  return hasSettledFault ? [...findings, { kind: "unclear" }] : findings;
+}
+
+function isWanted(truth: Truth, of: Export): boolean {
+  const isPrimary = truth.primaries?.includes(of.cluster) ?? true;
+  return isPrimary && !isTakenOut(truth, of) && tierOf(truth, of) !== undefined;
+}
+
+/** @returns a lower number for a nearer tier */
+function rankOf({ truth, client }: Case, of: Export): number {
+  if (truth.isHeadless && truth.rules?.dns.headless !== "nearest") return 0;
+  const prefersOwnPods = truth.rules === undefined && client.attached?.hasOwnPods;
+  return prefersOwnPods && of.cluster === truth.self.cluster ? -1 : tierOf(truth, of)!;
+}
+
+/** @param nearest the clusters that should have all traffic */
+function findFault({ truth, client, used }: Case, of: Export, nearest: readonly Export[]): Finding {
+  const port = client.port.name;
+  const targets = listTargets(truth, client, of);
+  const failed = targets.filter((target) => hasFailed(target) || target.port === undefined);
+  const reasons = new Set(failed.map((target) => (target.port === undefined ? "lack it" : target.outcome)));
+  const text = `${failed.length} of ${targets.length} pods of ${of.cluster} fail at port ${port} (${[...reasons].join()})`;
+  const fault = { kind: "fault", port, text } as const;
+  // A cluster that has never had pods has not failed.
+  if (targets.length === 0) return of.mostPods ? fault : { kind: "unclear" };
+  if (failed.length === targets.length) return fault;
+  if (targets.some(({ outcome }) => outcome === "uncertain")) return { kind: "unclear" };
+  // Some failed pods are a failure only if their tier spills.
+  const isSpilling = used.some(
+    (target) => !nearest.includes(target.of) && !isOwnPod(client, truth, target.of),
+  );
+  if (!isSpilling) return { kind: "none" };
+  if (failed.length > 0) return fault;
+  // Missing pods can be those of a failback, or of scaling.
+  return { kind: targets.length < (of.mostPods ?? Infinity) ? "unclear" : "none" };
+}
+
+function isOwnPod({ attached }: Client, { self }: Truth, { cluster }: Export): boolean {
+  return attached?.hasOwnPods === true && cluster === self.cluster;
+}
