@@ -101,6 +101,9 @@ function findFault({ truth, client, used }: Case, of: Export, nearest: readonly 
   const reasons = new Set(failed.map((target) => (target.port === undefined ? "lack it" : target.outcome)));
   const text = `${failed.length} of ${targets.length} pods of ${of.cluster} fail at port ${port} (${[...reasons].join()})`;
   const fault = { kind: "fault", port, text } as const;
+  // Kubernetes keeps the traffic on own pods that fail a check, which is a problem with an entry of its own.
+  if (isOwnPod(client, truth, of) && used.some((target) => target.of === of && hasFailed(target)))
+    return { kind: "unclear" };
   // A cluster that has never had pods has not failed.
   if (targets.length === 0) return of.mostPods ? fault : { kind: "unclear" };
   if (failed.length === targets.length) return fault;
