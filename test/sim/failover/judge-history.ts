@@ -42,7 +42,7 @@ export async function checkFailovers(
 ): Promise<void> {
   if (scene.clock.wall() - script.changedMs < STABLE_MS) return;
   const report = await readHistory(scene, recorder);
-  expectNone(judgeFailovers(truth, outputs, report.entries), script, report);
+  expectNone(judgeFailovers(script, truth, outputs, report.entries), script, report);
 }
 
 async function readHistory({ clock, service }: Scene, recorder: HistoryRecorder): Promise<HistoryDocument> {

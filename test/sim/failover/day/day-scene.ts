@@ -109,12 +109,14 @@ export class DayScene implements AsyncDisposable {
     return this.clock.wall() < this.#pauseEndMs;
   }
 
-  async begin(): Promise<void> {
+  /** @param ageMs how long the exports exist before the daemons start */
+  async begin(ageMs = 0): Promise<void> {
     const { east, west } = this;
     for (const { cluster } of this.sites) {
       cluster.serve(CART, false);
       await this.clock.advance(SECOND_MS); // East has the oldest export.
     }
+    if (ageMs > 0) await this.clock.advance(ageMs);
     east.cluster.api.put("namespaces", { metadata: { name: "causeway-system" } });
     west.cluster.serve(BLOG, false);
     west.addToBlog([west.newAddress(), west.newAddress()]);
@@ -372,8 +374,8 @@ export class DayScene implements AsyncDisposable {
       }),
     );
     const goneCount = pods.filter((pod) => pod.faults.length > 0).length;
-    const mustLeave =
-      isSilent && (!this.#isSeen(site) || this.#isReaddressed || goneCount > maxLeftOut(this, pods.length));
+    const hasFailed = site.refusedPorts.size > 0 || goneCount > maxLeftOut(this, pods.length);
+    const mustLeave = isSilent && (!this.#isSeen(site) || this.#isReaddressed || hasFailed);
     return {
       cluster: site.id,
       ...PLACE,

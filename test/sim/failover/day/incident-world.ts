@@ -59,7 +59,8 @@ export class IncidentWorld implements AsyncDisposable {
   }
 
   async begin(): Promise<void> {
-    await this.#scene.begin();
+    // The unready pods of a new export can be its first deployment, which is no failure.
+    await this.#scene.begin(HOUR * SECOND_MS);
     if (this.#random() < 0.25) this.#scene.setPolicy(undefined);
     await this.#scene.run(STABLE);
   }

@@ -3,6 +3,7 @@ import type { ReportedEntry } from "../../../../src/history/entry.ts";
 import { type Client, listClients, type Outputs } from "./clients.ts";
 import { type Case, caseOf } from "./judge.ts";
 import { isTakenOut, tierOf } from "./policy.ts";
+import type { Script } from "./script.ts";
 import { hasFailed, listTargets } from "./targets.ts";
 import type { Export, Truth } from "./truth.ts";
 
@@ -21,6 +22,7 @@ type Finding =
  * @returns a message for each violation
  */
 export function judgeFailovers(
+  script: Script,
   truth: Truth,
   outputs: Outputs,
   entries: readonly ReportedEntry[],
@@ -30,42 +32,43 @@ export function judgeFailovers(
   );
   const byObject = Map.groupBy(clients, ({ attached }) => attached?.object ?? truth.service);
   return [...byObject].flatMap(([object, all]) => {
-    const findings = all.flatMap((client) => findFaults(caseOf(truth, client)));
-    const ongoing = entries.filter((entry) => isOngoingFailover(entry, object));
-    const violation = compare(findings, ongoing, all);
+    const findings = all.flatMap((client) => findFaults(caseOf(truth, client), script));
+    // An entry is marked as ongoing while it lasts for any of its services.
+    const last = entries.findLast((entry) => isMoveOf(entry, object));
+    const violation = compare(findings, last?.lasting ? last.message : undefined, all);
     return violation === undefined ? [] : `${object} ${violation}`;
   });
 }
 
-function isOngoingFailover({ kind, lasting, attached, services }: ReportedEntry, object: string): boolean {
+function isMoveOf({ kind, attached, services }: ReportedEntry, object: string): boolean {
   const objects = services.map((service) => (attached ? `Service ${service}` : service));
-  return kind === "move" && lasting === true && objects.includes(object);
+  return kind === "move" && objects.includes(object);
 }
 
+/** @param ongoing the message of the ongoing failover */
 function compare(
   findings: readonly Finding[],
-  ongoing: readonly ReportedEntry[],
+  ongoing: string | undefined,
   clients: readonly Client[],
 ): string | undefined {
   const faults = findings.filter((each) => each.kind === "fault");
   const isClear = findings.every(({ kind }) => kind !== "unclear");
-  const messages = ongoing.map(({ message }) => message).join(" / ");
   const [fault] = faults;
   if (fault === undefined)
-    return isClear && ongoing.length > 0 ? `has an ongoing failover without a fault: ${messages}` : undefined;
-  if (ongoing.length === 0) return `has no ongoing failover, although ${fault.text}`;
+    return isClear && ongoing ? `has an ongoing failover without a fault: ${ongoing}` : undefined;
+  if (ongoing === undefined) return `has no ongoing failover, although ${fault.text}`;
   const isOfOnePort =
     isClear &&
     faults.every(({ port }) => port === fault.port) &&
     clients.some(({ port }) => port.name !== fault.port);
-  if (isOfOnePort && !new RegExp(`\\b${fault.port}\\b`).test(messages))
-    return `has an ongoing failover that does not name its only port, ${fault.port}: ${messages}`;
+  if (isOfOnePort && !new RegExp(`\\b${fault.port}\\b`).test(ongoing))
+    return `has an ongoing failover that does not name its only port, ${fault.port}: ${ongoing}`;
   return undefined;
 }
 
 /** Without any fault, the clients would use the nearest tier that no decision has taken out of use. So only its faults count. */
-function findFaults(each: Case): readonly Finding[] {
-  const { truth, client, used } = each;
+function findFaults(each: Case, script: Script): readonly Finding[] {
+  const { truth, client } = each;
   const hasOwnPods = client.attached?.hasOwnPods === true;
   const own = truth.exports.find(({ cluster }) => hasOwnPods && cluster === truth.self.cluster);
   // Own pods that are not exported come before all tiers.
@@ -73,12 +76,11 @@ function findFaults(each: Case): readonly Finding[] {
   const wanted = truth.exports.filter((of) => isWanted(truth, of));
   const nearestRank = Math.min(...wanted.map((of) => rankOf(each, of)));
   const nearest = wanted.filter((of) => rankOf(each, of) === nearestRank);
-  if (nearest.length === 0)
-    return [{ kind: used.some(({ outcome }) => outcome === "works") ? "none" : "unclear" }];
-  const findings = nearest.map((of) => findFault(each, of, nearest));
-  // Own pods get traffic despite any decision, so their failure moves traffic even if it is settled.
-  const hasSettledFault = own && !nearest.includes(own) && findFault(each, own, nearest).kind !== "none";
-  return hasSettledFault ? [...findings, { kind: "unclear" }] : findings;
+  const findAt = (of: Export): Finding => findFault(each, of, nearest, script);
+  // Own pods, and the last resort, get traffic despite any decision. So their faults can move traffic although they are settled.
+  const settled = truth.exports.filter((of) => nearest.length === 0 || (of === own && !nearest.includes(of)));
+  const isUnclear = truth.primaries?.length === 0 || settled.some((of) => findAt(of).kind !== "none");
+  return [...nearest.map(findAt), { kind: isUnclear ? "unclear" : "none" }];
 }
 
 function isWanted(truth: Truth, of: Export): boolean {
@@ -94,18 +96,27 @@ function rankOf({ truth, client }: Case, of: Export): number {
 }
 
 /** @param nearest the clusters that should have all traffic */
-function findFault({ truth, client, used }: Case, of: Export, nearest: readonly Export[]): Finding {
+function findFault(
+  { truth, client, used }: Case,
+  of: Export,
+  nearest: readonly Export[],
+  script: Script,
+): Finding {
   const port = client.port.name;
   const targets = listTargets(truth, client, of);
   const failed = targets.filter((target) => hasFailed(target) || target.port === undefined);
-  const reasons = new Set(failed.map((target) => (target.port === undefined ? "lack it" : target.outcome)));
-  const text = `${failed.length} of ${targets.length} pods of ${of.cluster} fail at port ${port} (${[...reasons].join()})`;
+  const reasons = new Set(
+    failed.map((target) => (target.port === undefined ? "no such port" : target.outcome)),
+  );
+  const count = `${targets.length - failed.length} of ${targets.length} pods`;
+  const text = `${count} of ${of.cluster} work at port ${port} (${[...reasons].join() || "none exists"})`;
   const fault = { kind: "fault", port, text } as const;
   // Kubernetes keeps the traffic on own pods that fail a check, which is a problem with an entry of its own.
   if (isOwnPod(client, truth, of) && used.some((target) => target.of === of && hasFailed(target)))
     return { kind: "unclear" };
-  // A cluster that has never had pods has not failed.
-  if (targets.length === 0) return of.mostPods ? fault : { kind: "unclear" };
+  // The manual omits a cluster in which this daemon has never seen a pod with the port.
+  const hasNoPods = targets.every((target) => target.port === undefined);
+  if (hasNoPods) return script.hasSeenLoss(of.cluster) ? fault : { kind: "unclear" };
   if (failed.length === targets.length) return fault;
   if (targets.some(({ outcome }) => outcome === "uncertain")) return { kind: "unclear" };
   // Some failed pods are a failure only if their tier spills.

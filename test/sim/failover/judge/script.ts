@@ -61,6 +61,9 @@ export interface Reach {
   readonly atMs: number;
 }
 
+/** A daemon has seen the pods of an export after this time. */
+const SEEN_MS = 3_000;
+
 const ABSENT: ClusterFacts = {
   isConnected: true,
   isExported: false,
@@ -83,6 +86,18 @@ export class Script {
   /** The time of the last action. */
   get changedMs(): number {
     return this.actions.at(-1)?.atMs ?? 0;
+  }
+
+  /** Whether the daemon has seen the last failure of a cluster's pods, or has started just after the daemon that saw it. */
+  hasSeenLoss(cluster: string): boolean {
+    const loss = this.actions.findLast((each) => each.kind === "breakPods" && each.cluster === cluster);
+    const hides = (action: Action): boolean =>
+      action.kind === "restart"
+        ? action !== this.actions.at(-1)
+        : action.cluster === cluster && ["export", "grant", "replace"].includes(action.kind);
+    return (
+      loss !== undefined && !this.actions.some((each) => each.atMs >= loss.atMs - SEEN_MS && hides(each))
+    );
   }
 
   /** Derives the actions from what has changed since the last call. */
