@@ -264,7 +264,8 @@ export class DayScene implements AsyncDisposable {
    */
   async judge(more?: (site: DaySite) => Partial<Export>): Promise<Outputs> {
     const { truth, outputs } = await this.observe(more);
-    const violations = this.isJudged ? judge(truth, outputs) : [];
+    if (!this.isJudged) return outputs;
+    const violations = judge(truth, outputs);
     if (violations.length > 0) throw new JudgeError(violations);
     const scene = { clock: this.clock, service: CART };
     await checkFailovers(scene, this.east.daemon!.history!, this.#script, { truth, outputs });

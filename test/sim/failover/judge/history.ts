@@ -109,6 +109,9 @@ function findOmissions(
       message.startsWith("Traffic") &&
       (attached ? services.some((each) => each.endsWith(`/${client}`)) : client === "import"),
   );
+  const ofOtherPorts = moves.filter(({ message }) =>
+    /^[^:]* for port admin\b/.test(message.replaceAll("last resort:", "")),
+  );
   const unrecorded = [
     { atMs: 0, endMs: Math.max(beganMs, ...dropped.map(({ untilMs }) => untilMs)) },
     ...entries.filter(({ kind }) => kind === "gap"),
@@ -146,6 +149,9 @@ function findOmissions(
     const isOfNamespace = actions.some(
       (each) => each.kind === "replace" && each.cluster === cluster && isNear(each.atMs, reach, SLACK_MS),
     );
+    // If ports move differently at the same time, only one of them has an entry.
+    const isOfOtherPort = ofOtherPorts.some(({ atMs }) => isNear(atMs, reach, SLACK_MS));
+    if (isOfOtherPort) return [];
     if (isUnrecorded || isOfNamespace || isSpill(at) || endsSpill || isLearned(at)) return [];
     return `no entry at ${reach.atMs} for ${client}: from [${before.clusters.join()}] to [${reach.clusters.join()}]`;
   });
