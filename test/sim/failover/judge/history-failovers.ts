@@ -120,13 +120,12 @@ function findFault(
   if (failed.length === targets.length) return fault;
   if (targets.some(({ outcome }) => outcome === "uncertain")) return { kind: "unclear" };
   // Some failed pods are a failure only if their tier spills.
-  const isSpilling = used.some(
-    (target) => !nearest.includes(target.of) && !isOwnPod(client, truth, target.of),
-  );
-  if (!isSpilling) return { kind: "none" };
-  if (failed.length > 0) return fault;
-  // Missing pods can be those of a failback, or of scaling.
-  return { kind: targets.length < (of.mostPods ?? Infinity) ? "unclear" : "none" };
+  const beyond = used.filter((target) => !nearest.includes(target.of));
+  if (beyond.length === 0) return { kind: "none" };
+  if (failed.length > 0 && beyond.some((target) => !isOwnPod(client, truth, target.of))) return fault;
+  // Own pods have traffic without a spill too. Missing pods can be those of a failback, or of scaling.
+  const isWhole = failed.length === 0 && targets.length >= (of.mostPods ?? targets.length);
+  return { kind: isWhole ? "none" : "unclear" };
 }
 
 function isOwnPod({ attached }: Client, { self }: Truth, { cluster }: Export): boolean {
