@@ -73,14 +73,16 @@ function findFaults(each: Case, script: Script): readonly Finding[] {
   const own = truth.exports.find(({ cluster }) => hasOwnPods && cluster === truth.self.cluster);
   // Own pods that are not exported come before all tiers.
   if (hasOwnPods && own === undefined) return [{ kind: truth.unexportedPods?.length ? "none" : "unclear" }];
-  const wanted = truth.exports.filter((of) => isWanted(truth, of));
+  // Own pods keep their tier despite any decision.
+  const wanted = truth.exports.filter((of) => of === own || isWanted(truth, of));
   const nearestRank = Math.min(...wanted.map((of) => rankOf(each, of)));
   const nearest = wanted.filter((of) => rankOf(each, of) === nearestRank);
   const findAt = (of: Export): Finding => findFault(each, of, nearest, script);
-  // Own pods, and the last resort, get traffic despite any decision. So their faults can move traffic although they are settled.
-  const settled = truth.exports.filter((of) => nearest.length === 0 || (of === own && !nearest.includes(of)));
+  const counted = nearest.filter((of) => isWanted(truth, of));
+  // The faults of own pods, and of a last resort, can move traffic although they are settled.
+  const settled = truth.exports.filter((of) => nearest.length === 0 || (of === own && !counted.includes(of)));
   const isUnclear = truth.primaries?.length === 0 || settled.some((of) => findAt(of).kind !== "none");
-  return [...nearest.map(findAt), { kind: isUnclear ? "unclear" : "none" }];
+  return [...counted.map(findAt), { kind: isUnclear ? "unclear" : "none" }];
 }
 
 function isWanted(truth: Truth, of: Export): boolean {
