@@ -4,6 +4,8 @@ import type { Action, ActionKind, Reach, Script } from "./script.ts";
 
 /** The script notices its own actions, and the daemon writes a move, within this time. */
 const SLACK_MS = 3_000;
+/** The steps of one move lie within this time. */
+const STEP_MS = 1_000;
 /** From the manual: shorter spills are omitted, and so are the exports that a daemon learns of at first. */
 const OMITTED_MS = 30_000;
 
@@ -81,7 +83,7 @@ export function judgeHistory(script: Script, report: Report, expectations: Expec
     ...[...reaches].flatMap(([client, each]) => findOmissions(client, each, script, report)),
     ...entries
       .filter(({ kind }) => kind === "move")
-      .flatMap((entry) => judgeCauses(entry, actions, reactionMs).map((text) => about(entry, text))),
+      .flatMap((entry) => judgeCauses(entry, entries, actions, reactionMs).map((text) => about(entry, text))),
     ...entries
       .filter((entry) => entry.kind === "move" && !failures.includes(entry))
       .filter(({ message }) => causesOf(message).some((text) => FAILURE.test(text)))
@@ -116,14 +118,22 @@ function findOmissions(
     { atMs: 0, endMs: Math.max(beganMs, ...dropped.map(({ untilMs }) => untilMs)) },
     ...entries.filter(({ kind }) => kind === "gap"),
   ];
-  const isSpill = (at: number): boolean => {
-    const [before, reach, next] = [reaches[at - 1], reaches[at]!, reaches[at + 1]];
-    const isShort = (next?.afterMs ?? nowMs) - reach.atMs <= OMITTED_MS;
+  const beginsSpill = (at: number): boolean => {
+    const [before, reach] = [reaches[at - 1], reaches[at]!];
     const isOfPods = actions.some(({ kind, atMs }) => PODS.includes(kind) && isNear(atMs, reach, OMITTED_MS));
-    return (
-      before !== undefined && before.clusters.length > 0 && hasGrown(before, reach) && isShort && isOfPods
-    );
+    return before !== undefined && before.clusters.length > 0 && hasGrown(before, reach) && isOfPods;
   };
+  const isSpill = (at: number): boolean =>
+    beginsSpill(at) && (reaches[at + 1]?.afterMs ?? nowMs) - reaches[at]!.atMs <= OMITTED_MS;
+  // If another action follows while a spill is too short to count, the entry has the time of that action.
+  const takesOverSpill = (move: ReportedEntry, at: number): boolean =>
+    beginsSpill(at) &&
+    actions.some(
+      ({ atMs }) =>
+        atMs > reaches[at]!.atMs &&
+        atMs <= reaches[at]!.atMs + OMITTED_MS &&
+        Math.abs(move.atMs - atMs) <= SLACK_MS,
+    );
   const isLearned = (at: number): boolean => {
     const [before, reach] = [reaches[at - 1]!, reaches[at]!];
     const isFirstExport = unimportedMs.values().some((atMs) => isNear(atMs, reach, SLACK_MS));
@@ -137,7 +147,7 @@ function findOmissions(
     if (before === undefined) return [];
     // Several moves can lie between two observations, and the move before this one can be an omitted spill.
     const near = moves
-      .filter(({ atMs }) => isNear(atMs, reach, SLACK_MS))
+      .filter((move) => isNear(move.atMs, reach, SLACK_MS) || takesOverSpill(move, at))
       .map((each) => endsOf(each, cluster));
     const origins = isSpill(at - 1) ? [before, reaches[at - 2]!] : [before];
     const hasOrigin = near.some(([from]) => origins.some((origin) => isListOf(from, origin)));
@@ -183,10 +193,12 @@ function isNear(timeMs: number, { afterMs, atMs }: Reach, leadMs: number): boole
 }
 
 function judgeCauses(
-  { message, atMs }: ReportedEntry,
+  entry: ReportedEntry,
+  entries: readonly ReportedEntry[],
   all: readonly Action[],
   reactionMs: number,
 ): readonly string[] {
+  const { message, atMs } = entry;
   const actions = all.filter((action) => action.atMs <= atMs + SLACK_MS);
   const causes = causesOf(message).map((text) => ({ text, ...findNamed(text, actions, atMs) }));
   const invented = causes.filter(({ named }) => named.length === 0);
@@ -197,8 +209,21 @@ function judgeCauses(
   const isOnly = recent.every(({ kind, cluster }) => kind === first.kind && cluster === first.cluster);
   // A new contact and a new daemon reveal earlier actions, and a hold or a failback ends at any time.
   const reveals = first.kind === "connect" || first.kind === "restart";
-  const isNamed = causes.some(({ named, isRecovery }) => reveals || isRecovery || named.includes(first));
+  const isNamed =
+    causes.some(({ named, isRecovery }) => reveals || isRecovery || named.includes(first)) ||
+    listEarlierSteps(entry, entries)
+      .flatMap((step) => causesOf(step.message))
+      .some((text) => findNamed(text, actions, atMs).named.includes(first));
   return isOnly && !isNamed ? [`does not name its only action: ${first.kind} ${first.cluster ?? ""}`] : [];
+}
+
+/** An attached Service can move in two steps, because it sees its own pods before its import does. */
+function listEarlierSteps(entry: ReportedEntry, entries: readonly ReportedEntry[]): readonly ReportedEntry[] {
+  if (!entry.attached) return [];
+  return entries
+    .filter(({ kind, attached, atMs }) => kind === "move" && attached && atMs < entry.atMs)
+    .filter(({ atMs }) => entry.atMs - atMs < STEP_MS)
+    .filter(({ services }) => entry.services.every((service) => services.includes(service)));
 }
 
 function causesOf(message: string): readonly string[] {
