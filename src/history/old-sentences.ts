@@ -2,7 +2,7 @@
  * The only code that reads sentences. Versions 0.10.0 and 0.11.0 kept the facts of a move only in its `message`. The results are
  * not stored, because a full history would then lose entries.
  */
-import type { StoredCause } from "../resolve/moves/causes.ts";
+import type { StoredCause } from "../model/stored-cause.ts";
 import { type Entry, isFailure, type Subject } from "./entry.ts";
 
 /** Each pattern captures a cluster. The first kind that matches applies. */
