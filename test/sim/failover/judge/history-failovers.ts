@@ -81,8 +81,20 @@ function findFaults(each: Case, script: Script): readonly Finding[] {
   const counted = nearest.filter((of) => isWanted(truth, of));
   // The faults of own pods, and of a last resort, can move traffic although they are settled.
   const settled = truth.exports.filter((of) => nearest.length === 0 || (of === own && !counted.includes(of)));
-  const isUnclear = truth.primaries?.length === 0 || settled.some((of) => findAt(of).kind !== "none");
+  // If the nearest tier lacks pods, the fault of a standby may be what prevents a spill.
+  const standbys = nearest.every((of) => isWhole(each, of))
+    ? []
+    : wanted.filter((of) => !nearest.includes(of));
+  const isUnclear =
+    truth.primaries?.length === 0 || [...settled, ...standbys].some((of) => findAt(of).kind !== "none");
   return [...counted.map(findAt), { kind: isUnclear ? "unclear" : "none" }];
+}
+
+/** Whether all pods of a cluster work, and it has as many as it ever had. */
+function isWhole({ truth, client }: Case, of: Export): boolean {
+  const targets = listTargets(truth, client, of);
+  const isWorking = targets.every(({ outcome, port }) => outcome === "works" && port !== undefined);
+  return isWorking && targets.length >= (of.mostPods ?? 0);
 }
 
 function isWanted(truth: Truth, of: Export): boolean {
@@ -98,12 +110,8 @@ function rankOf({ truth, client }: Case, of: Export): number {
 }
 
 /** @param nearest the clusters that should have all traffic */
-function findFault(
-  { truth, client, used }: Case,
-  of: Export,
-  nearest: readonly Export[],
-  script: Script,
-): Finding {
+function findFault(each: Case, of: Export, nearest: readonly Export[], script: Script): Finding {
+  const { truth, client, used } = each;
   const port = client.port.name;
   const targets = listTargets(truth, client, of);
   const failed = targets.filter((target) => hasFailed(target) || target.port === undefined);
@@ -126,8 +134,7 @@ function findFault(
   if (beyond.length === 0) return { kind: "none" };
   if (failed.length > 0 && beyond.some((target) => !isOwnPod(client, truth, target.of))) return fault;
   // Own pods have traffic without a spill too. Missing pods can be those of a failback, or of scaling.
-  const isWhole = failed.length === 0 && targets.length >= (of.mostPods ?? targets.length);
-  return { kind: isWhole ? "none" : "unclear" };
+  return { kind: isWhole(each, of) ? "none" : "unclear" };
 }
 
 function isOwnPod({ attached }: Client, { self }: Truth, { cluster }: Export): boolean {
