@@ -106,6 +106,40 @@ test("one unready pod, and a standby that starts its first pods, are no failure"
   assert.deepEqual(await east.lines(), []);
 });
 
+test("a standby that is scaled to zero is no failure when it is wanted later", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setRules(CART, DEFAULT_RULES);
+  await east.start();
+  east.setWest({ pods: [] });
+  await east.pass(40);
+  east.cluster.setRules(CART, undefined);
+  await east.pass(60);
+  assert.deepEqual(await east.lines(), []);
+});
+
+test("the failover continues if an unreachable cluster returns without pods", async () => {
+  await using east = new RecordingCluster();
+  await east.start();
+  east.setWest({ verdict: "unreachable" });
+  await east.pass(40);
+  east.setWest({ verdict: "connected", pods: [] });
+  await east.pass(60);
+  assert.match((await listOngoing(east)).join("\n"), /^! .*: west has no endpoints \(ongoing\)$/);
+});
+
+for (const isNew of [true, false])
+  test(`the unready pods of an export that ${isNew ? "is deployed again are no" : "returns unchanged are a"} failure`, async () => {
+    await using east = new RecordingCluster();
+    await east.start();
+    east.setWest({ record: { exportedAtMs: east.clock.wall() - 3_600_000 }, pods: podsOf(2, 0, 2) });
+    await east.pass(20);
+    east.setWest({ isExported: false });
+    await east.pass(40);
+    east.setWest({ isExported: true, ...(isNew && { record: { exportedAtMs: east.clock.wall() } }) });
+    await east.pass(60);
+    assert.equal((await listOngoing(east)).length, isNew ? 0 : 1);
+  });
+
 test("scaling below minReady is planned, and its cause names minReady", async () => {
   await using east = new RecordingCluster();
   east.cluster.setRules(CART, { ...DEFAULT_RULES, minReady: 3 });
