@@ -124,6 +124,8 @@ function findFault(each: Case, of: Export, nearest: readonly Export[], script: S
   // Kubernetes keeps the traffic on own pods that fail a check, which is a problem with an entry of its own.
   if (isOwnPod(client, truth, of) && used.some((target) => target.of === of && hasFailed(target)))
     return { kind: "unclear" };
+  // Pods that were removed from a standby count as scaled to zero.
+  if (targets.length === 0 && script.hasDecidedSinceLoss(of.cluster)) return { kind: "unclear" };
   // The manual omits a cluster in which this daemon has never seen a pod with the port.
   const hasNoPods = targets.every((target) => target.port === undefined);
   if (hasNoPods) return script.hasSeenLoss(of.cluster) ? fault : { kind: "unclear" };

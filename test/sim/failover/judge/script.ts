@@ -61,6 +61,16 @@ export interface Reach {
   readonly atMs: number;
 }
 
+/** The actions that change which clusters the clients should use. */
+const DECISIONS: readonly ActionKind[] = [
+  ...SWITCHES.isExported,
+  ...SWITCHES.isGranted,
+  ...SWITCHES.isDrained,
+  ...SWITCHES.hasZeroWeight,
+  "changePolicy",
+  "promote",
+];
+
 /** A daemon has seen the pods of an export after this time. */
 const SEEN_MS = 3_000;
 
@@ -98,6 +108,12 @@ export class Script {
     return (
       loss !== undefined && !this.actions.some((each) => each.atMs >= loss.atMs - SEEN_MS && hides(each))
     );
+  }
+
+  /** Whether a decision has followed the last failure of a cluster's pods, so that the cluster may have been a standby then. */
+  hasDecidedSinceLoss(cluster: string): boolean {
+    const at = this.actions.findLastIndex((each) => each.kind === "breakPods" && each.cluster === cluster);
+    return this.actions.slice(at + 1).some(({ kind }) => DECISIONS.includes(kind));
   }
 
   /** Derives the actions from what has changed since the last call. */
