@@ -5,7 +5,7 @@ import { buildTimeline } from "../../../src/http/page/timeline.ts";
 import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
-import { fields } from "../../../src/text/json.ts";
+import { fields, text } from "../../../src/text/json.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { RecordingCluster } from "./recording-cluster.ts";
 
@@ -264,7 +264,7 @@ test("an attached Service gets the moves and the Events of its import, and is no
   const eventsOf = (kind: string) =>
     events
       .filter((each) => fields(each.involvedObject).kind === kind)
-      .map(({ type, message }) => `${type} ${message}`);
+      .map(({ type, message }) => [type, message].map(text).join(" "));
   assert.deepEqual(eventsOf("Service"), eventsOf("ServiceImport"));
   assert.match(eventsOf("Service")[0]!, /^Warning .*: east has 0 of 1 endpoints ready$/);
   const moves = await listMoves(east);

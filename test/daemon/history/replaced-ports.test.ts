@@ -21,9 +21,13 @@ async function play(steps: readonly string[]): Promise<ImportedService> {
   east.setWest({ record: { ports: [HTTP, METRICS] }, pods: [] });
   const { daemon } = await east.start();
   for (const step of steps) {
-    const pods = [...step].flatMap((letter, at) =>
-      letter === "-" ? [] : makeEndpoint(`10.2.0.${at + 1}`, { ports: PORTS[letter as keyof typeof PORTS] }),
-    );
+    const pods = step
+      .split("")
+      .flatMap((letter, at) =>
+        letter === "-"
+          ? []
+          : makeEndpoint(`10.2.0.${at + 1}`, { ports: PORTS[letter as keyof typeof PORTS] }),
+      );
     east.setWest({ pods });
     await east.pass(5);
   }
@@ -41,7 +45,7 @@ for (const [what, steps, expected] of [
   ["they are scaled to zero, and the others are then restarted", ["mmb", "mm", "mm-m"], [INFO]],
   ["they are scaled to zero after the others were scaled up", ["mmb", "mmbm", "mm-m"], [INFO]],
 ] as const)
-  test(`the problem of a port is [${expected}] if ${what}`, async () => {
+  test(`the problem of a port is [${expected.join()}] if ${what}`, async () => {
     const problems = importProblems({ imported: await play(steps) }).filter(({ message }) =>
       message.includes("port http"),
     );
