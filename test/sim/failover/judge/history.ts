@@ -87,6 +87,8 @@ export function judgeHistory(script: Script, report: Report, expectations: Expec
     ...entries
       .filter((entry) => entry.kind === "move" && !failures.includes(entry))
       .filter(({ message }) => causesOf(message).some((text) => FAILURE.test(text)))
+      // A pause takes traffic from an unreachable standby whose pods respond. The rule for the state decides whether that is a failover.
+      .filter(({ message }) => !causesOf(message).includes("the checks are paused"))
       .map((each) => about(each, "is not marked as a failure")),
     ...failures
       .filter(({ atMs }) => atMs < faultMs - SLACK_MS)
