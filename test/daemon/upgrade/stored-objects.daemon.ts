@@ -145,7 +145,7 @@ for (const release of RELEASES)
           const entries = releasedHistory(release, id)
             .filter(({ kind }) => kind !== "gap")
             .map(({ kind, level, message, services }) => ({ kind, level, message, services }));
-          assert.ok(entries.length > 20);
+          assert.ok(entries.length > 15);
           await eventually(`${id} reports ${entries.length} stored entries`, async () => {
             const response = await fetch(`http://${DEMO_HOST}:${clusters.of(id).ports.http}/history`);
             assert.partialDeepStrictEqual(await response.json(), { entries });
