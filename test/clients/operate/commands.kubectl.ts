@@ -197,28 +197,6 @@ test("game-day undoes a failure that harms clients, without waiting for the prog
   await untilUndisturbed(demo);
 });
 
-// This test runs last, because north stays revoked.
-test("status and check name a member that only some clusters have revoked, with commands that revoke it in the others", async () => {
-  await kubectl.ok('--context east patch csm north --type merge -p {"spec":{"revoked":true}}');
-  const both = "--contexts east,west";
-  const named = /! PartlyRevoked:? north: It is revoked in east, .* \(in west\)/;
-  const output = await awaitCommand(`status ${both}`, 1, named);
-  await expectCommand(
-    `check --only peers ${both}`,
-    1,
-    named,
-    /repair: +kubectl --context west patch csm north/,
-  );
-  const commands = output.match(/^ +kubectl .*/gm) ?? [];
-  assert.equal(commands.length, 1, output);
-  using shell = new ShellCommand(commands.join());
-  assert.equal(await shell.ended(), 0, shell.output);
-  await eventually("west has revoked north", async () =>
-    (await status(west)).peers.some(({ verdict }) => verdict === "revoked"),
-  );
-  assert.doesNotMatch((await causeway("status", ...both.split(" "))).stdout, /PartlyRevoked/);
-});
-
 test("undrain --local ends the local drains, and keeps a drain for all clusters", async () => {
   const stays = /^! The drain of .*east applies to all clusters, so it stays with --local/m;
   await expectCommand("drain east --local --context north", 0);
@@ -244,4 +222,26 @@ test("uninstall changes nothing on the demo, whose daemon it cannot stop", async
     west.api.storage.get(IMPORTS, { namespace: "shop", name: "cart" })?.metadata.uid,
     before!.metadata.uid,
   );
+});
+
+// This test runs last, because north stays revoked.
+test("status and check name a member that only some clusters have revoked, with commands that revoke it in the others", async () => {
+  await kubectl.ok('--context east patch csm north --type merge -p {"spec":{"revoked":true}}');
+  const both = "--contexts east,west";
+  const named = /! PartlyRevoked:? north: It is revoked in east, .* \(in west\)/;
+  const output = await awaitCommand(`status ${both}`, 1, named);
+  await expectCommand(
+    `check --only peers ${both}`,
+    1,
+    named,
+    /repair: +kubectl --context west patch csm north/,
+  );
+  const commands = output.match(/^ +kubectl .*/gm) ?? [];
+  assert.equal(commands.length, 1, output);
+  using shell = new ShellCommand(commands.join());
+  assert.equal(await shell.ended(), 0, shell.output);
+  await eventually("west has revoked north", async () =>
+    (await status(west)).peers.some(({ verdict }) => verdict === "revoked"),
+  );
+  assert.doesNotMatch((await causeway("status", ...both.split(" "))).stdout, /PartlyRevoked/);
 });
