@@ -2,6 +2,7 @@
 import type { Coverage, Finding, FindingsOf } from "../model/health.ts";
 import type { ImportedCluster } from "../model/imported-service.ts";
 import { MAX_LISTED, type OwnPodsView, type UnexplainedPort } from "../model/path.ts";
+import { samplesOf } from "../resolve/table/compact-endpoints.ts";
 import type { Table } from "../resolve/table/table.ts";
 import { type Control, explainFailure, isConfirmed, isRefusing, isWhollySilent } from "./conclusions.ts";
 import { Findings } from "./findings.ts";
@@ -68,7 +69,7 @@ function listSilentNodes({ peer, findings, control }: OwnFacts): IteratorObject<
 
 /** The pods that have fallen silent and keep their traffic, except those that are reported with their node or their whole service. */
 function listSilentPods(
-  { peer, findings }: OwnFacts,
+  { peer, findings, table }: OwnFacts,
   silentNodes: ReadonlySet<Node>,
 ): IteratorObject<Target> {
   if (peer === undefined) return [].values();
@@ -76,6 +77,7 @@ function listSilentPods(
     const { host: address, port, node } = pod;
     const group = pod.group!;
     if ((node && silentNodes.has(node)) || isWhollySilent(group)) return true;
+    if (node === undefined && isMarkedAsFailed(pod, table)) return true;
     const endpoint = { address, family: group.family, ...(node && { node: node.name }) };
     const findingsOf = Findings.of(findings).forService(group.service.name);
     const found = findingsOf?.(endpoint, [{ name: group.portName, protocol: "TCP", port }]) ?? [];
@@ -84,6 +86,14 @@ function listSilentPods(
   return peer.silentPods
     .values()
     .filter((pod) => hasFallenSilent(pod) && isConfirmed(pod, peer) && !isReported(pod));
+}
+
+/** The target of a hand-written EndpointSlice has no node, so only the resolver knows whether the finding about a node covers it. */
+function isMarkedAsFailed({ host, group }: Target, table: Table): boolean {
+  const own = table.get(group!.service.name)?.clusters.find(({ own }) => own);
+  return (own ? samplesOf(own) : []).some(
+    ({ endpoint, failure }) => endpoint.address === host && failure !== undefined && failure !== "recovering",
+  );
 }
 
 /**

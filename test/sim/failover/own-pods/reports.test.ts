@@ -30,6 +30,18 @@ test("a single silent pod keeps its traffic, and a warning names it and both cau
   assert.deepEqual(await scene.listProblems(), []);
 });
 
+test("a pod of an operator's own EndpointSlice is not said to keep its traffic after clients have left its node", async () => {
+  await using scene = await startScene({
+    cart: [],
+    web: THREE.web,
+    api: podsOn(3, 1, 2, 3),
+    prepare: ({ cluster }) => cluster.setMachines(CART, THREE.cart),
+  });
+  scene.network.fail(onNodes(3));
+  await scene.run(20_000);
+  assert.deepEqual([scene.reached(), await scene.listProblems()], [["10.1.1.1", "10.1.2.1"], [FAILED_PODS]]);
+});
+
 test("the warning about a broken node ends when its pods are gone, and new pods there get no traffic", async () => {
   await using scene = await startScene({ cart: THREE.cart });
   scene.network.fail(onNodes(3));
