@@ -7,7 +7,7 @@ import { HANDSHAKES_ANNOTATION } from "../../src/model/well-known-labels.ts";
 import { fields, items, text } from "../../src/text/json.ts";
 import { addressesOf, among } from "../health/world.ts";
 import { EXPORTS, MEMBERS } from "../kubernetes/world.ts";
-import { CART, EAST } from "../resolve/builders.ts";
+import { CART, EAST, makeEndpoint } from "../resolve/builders.ts";
 import type * as daemons from "../sim/failover/daemon.ts";
 import {
   expectAtHome,
@@ -70,6 +70,17 @@ test("an upgrade from 0.11.0 keeps the stored finding about a broken node", { sk
   await scene.restart();
   await scene.run(20_000, () => assert.ok(!scene.reached().includes("10.1.3.1")));
   assert.deepEqual(listStored(scene), ["noRoute node-3"]);
+});
+
+test("an upgrade from 0.11.0 keeps the stored timeout of a local VM", { skip }, async () => {
+  const vms = [makeEndpoint("192.0.2.10"), makeEndpoint("192.0.2.11")];
+  const prepare = ({ cluster }: OwnScene) => cluster.setMachines(CART, vms);
+  await using scene = await startOld({ cart: [], web: THREE.web, prepare });
+  scene.network.fail(among(vms.slice(1)));
+  await scene.run(ENDPOINT_MS);
+  await scene.restart();
+  await scene.run(20_000, () => assert.ok(!scene.reached().includes("192.0.2.11")));
+  assert.deepEqual(listStored(scene), ["silent 192.0.2.11:8080"]);
 });
 
 /** Version 0.11.0 blames a healthy node, because an old policy reaches its new pods late. The finding survives the upgrade. */

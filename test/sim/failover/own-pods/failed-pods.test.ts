@@ -1,12 +1,18 @@
 /** Which failures of local pods move traffic, and which of them the check misses. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { among } from "../../../health/world.ts";
-import { CART } from "../../../resolve/builders.ts";
-import { expectLeft, onNodes, podsOn, startScene } from "./local-layout.ts";
-import { ENDPOINT_MS } from "./own-scene.ts";
+import type { HostPort } from "../../../../src/model/network/host-port.ts";
+import { addressesOf, among } from "../../../health/world.ts";
+import { CART, makeEndpoint } from "../../../resolve/builders.ts";
+import { expectLeft, isLocal, onNodes, podsOn, startScene } from "./local-layout.ts";
+import { ENDPOINT_MS, type OwnScene } from "./own-scene.ts";
 
 const THREE = { cart: podsOn(1, 1, 2, 3), web: podsOn(2, 1, 2, 3) };
+const VMS = [makeEndpoint("192.0.2.10"), makeEndpoint("192.0.2.11")];
+
+function startWithVms(): Promise<OwnScene> {
+  return startScene({ cart: [], web: THREE.web, prepare: ({ cluster }) => cluster.setMachines(CART, VMS) });
+}
 
 test("a broken node stays out while its pod is replaced, and a pod elsewhere is unready for a moment", async () => {
   const [first, second] = podsOn(1, 1, 2);
@@ -112,4 +118,33 @@ test("clients leave a pod on a broken node that an operator lists in its own End
   scene.network.fail(onNodes(3));
   await scene.run(ENDPOINT_MS);
   assert.deepEqual(scene.reached(), ["10.1.1.1", "10.1.2.1"]);
+});
+
+test("clients leave a local VM that times out, also after a restart, until it responds again", async () => {
+  await using scene = await startWithVms();
+  const repair = scene.network.fail(among(VMS.slice(1)));
+  const expectOne = () =>
+    assert.deepEqual(
+      scene.reached().filter((each) => each.startsWith("192.")),
+      ["192.0.2.10"],
+    );
+  await scene.run(ENDPOINT_MS);
+  expectOne();
+  assert.deepEqual(await scene.listProblems(), ["warning EndpointsUnreachable east"]);
+  await scene.restart();
+  await scene.run(20_000, expectOne);
+  repair();
+  await scene.run(120_000);
+  assert.deepEqual([scene.reached(), await scene.listProblems()], [addressesOf(VMS), []]);
+});
+
+test("local VMs keep their traffic if a firewall blocks the daemon from all of them, or its own node is cut off", async () => {
+  await using scene = await startWithVms();
+  const expectBoth = () => assert.deepEqual(scene.reached(), addressesOf(VMS));
+  for (const isBlocked of [among(VMS), (target: HostPort) => among(VMS)(target) || isLocal(target)]) {
+    const repair = scene.network.fail(isBlocked);
+    await scene.run(20_000, expectBoth);
+    repair();
+    await scene.run(20_000, expectBoth);
+  }
 });

@@ -7,7 +7,7 @@ import { ATTACH_ANNOTATION, ATTACH_MODE_ANNOTATION } from "../../../../src/model
 import { adviceOf } from "../../../../src/problems/next-step.ts";
 import type { JsonObject } from "../../../../src/text/json.ts";
 import { among } from "../../../health/world.ts";
-import { CART, EAST, HTTP } from "../../../resolve/builders.ts";
+import { CART, EAST, HTTP, makeEndpoint } from "../../../resolve/builders.ts";
 import { seededRandom } from "../../world/random.ts";
 import { expectAtHome, listOwnPodProblems, onNodes, podsOn, startScene, WEB } from "./local-layout.ts";
 import { ENDPOINT_MS, OwnScene } from "./own-scene.ts";
@@ -28,6 +28,23 @@ test("a single silent pod keeps its traffic, and a warning names it and both cau
   repair();
   await scene.run(5_000);
   assert.deepEqual(await scene.listProblems(), []);
+});
+
+test("if too few nodes respond to blame a silent VM, the warning has a step that takes the VM out of use", async () => {
+  const [first, second] = [makeEndpoint("192.0.2.10"), makeEndpoint("192.0.2.11")];
+  await using scene = await startScene({
+    cart: [],
+    web: podsOn(2, 1),
+    prepare: ({ cluster }) => cluster.setMachines(CART, [first, second]),
+  });
+  scene.network.fail(among([second]));
+  await scene.run(ENDPOINT_MS);
+  const [problem] = listOwnPodProblems(scene);
+  assert.doesNotMatch(problem!.message, /pod/);
+  assert.match(adviceOf(problem!), /VM .*`ready: false`/);
+  scene.cluster.setMachines(CART, [first, { ...second, ready: false, serving: false }]);
+  await scene.run(2_000);
+  assert.deepEqual([scene.reached().includes(second.address), await scene.listProblems()], [false, []]);
 });
 
 test("a pod of an operator's own EndpointSlice is not said to keep its traffic after clients have left its node", async () => {
