@@ -120,7 +120,7 @@ test("clients leave a pod on a broken node that an operator lists in its own End
   assert.deepEqual(scene.reached(), ["10.1.1.1", "10.1.2.1"]);
 });
 
-test("clients leave a local VM that times out, also after a restart, until it responds again", async () => {
+test("clients leave a local VM that times out, also after a restart and an outage of the daemon's node, until it responds again", async () => {
   await using scene = await startWithVms();
   const repair = scene.network.fail(among(VMS.slice(1)));
   const expectOne = () =>
@@ -133,6 +133,11 @@ test("clients leave a local VM that times out, also after a restart, until it re
   assert.deepEqual(await scene.listProblems(), ["warning EndpointsUnreachable east"]);
   await scene.restart();
   await scene.run(20_000, expectOne);
+  const reconnect = scene.network.fail((target) => isLocal(target) || among(VMS)(target));
+  await scene.run(8_000);
+  reconnect();
+  await scene.run(15_000);
+  expectOne();
   repair();
   await scene.run(120_000);
   assert.deepEqual([scene.reached(), await scene.listProblems()], [addressesOf(VMS), []]);
