@@ -293,6 +293,22 @@ test("services whose pods fail together in different ways keep their own causes"
   assert.match(ofOthers!, /^✗ shop\/orders, shop\/users: .*: west has 0 of \d endpoints ready/);
 });
 
+test("a failback that a drain has suspended keeps no failover of an attached Service ongoing", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setRules(CART, { ...DEFAULT_RULES, mode: "spill" });
+  east.cluster.annotate("cart", { "causeway.dev/attach": "cart" });
+  east.cluster.setPods(CART, podsOf(1, 3, 3));
+  east.setWest({ pods: podsOf(2, 3, 3) });
+  await east.start();
+  DECISIONS["a drain"]!(east, true);
+  for (const pods of [podsOf(1, 3, 3), podsOf(1, 0, 3), [], podsOf(1, 1, 1)]) {
+    east.cluster.setPods(CART, pods);
+    await east.pass(5);
+  }
+  await east.pass(DEFAULT_RULES.returnMs / 1_000 + 60);
+  assert.deepEqual(await listOngoing(east), []);
+});
+
 test("a port that only the own pods have does not hide the failover of an attached Service", async () => {
   await using east = new RecordingCluster([
     { ...HTTP, targetPort: 8080 },
