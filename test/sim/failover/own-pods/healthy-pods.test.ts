@@ -1,7 +1,7 @@
 /** Healthy local pods keep their traffic, although the daemon's handshakes with them time out. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { among } from "../../../health/world.ts";
+import { addressesOf, among } from "../../../health/world.ts";
 import { CART, EAST } from "../../../resolve/builders.ts";
 import {
   addNodes,
@@ -102,6 +102,27 @@ test("no node is blamed after the leader's node was cut off for a moment", async
     await expectAtHome(scene, FIVE.cart, downMs);
     repair();
     await expectAtHome(scene, FIVE.cart, ENDPOINT_MS);
+  }
+});
+
+test("no node is blamed if the leader's node is cut off again just after it has returned", async () => {
+  const cart = [...podsOn(1, 1, 2, 3), ...podsOn(3, 2)];
+  const web = podsOn(2, 1, 2, 3);
+  for (const gapMs of [1_300, 2_500]) {
+    await using scene = await startScene({
+      cart,
+      web,
+      prepare: ({ network }) => network.fail(among(web), "rejected"),
+    });
+    for (const downMs of [19_300, 7_200]) {
+      const repair = scene.network.fail(onNodes(2, 3));
+      await scene.run(downMs, () =>
+        assert.deepEqual(scene.reached().toSorted(), addressesOf(cart).toSorted()),
+      );
+      repair();
+      await scene.run(gapMs);
+    }
+    await expectAtHome(scene, cart, 6_000);
   }
 });
 
