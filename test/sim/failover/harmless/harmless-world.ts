@@ -173,10 +173,12 @@ export class HarmlessWorld implements AsyncDisposable {
   #describe(): string {
     const isSilent = this.#workloads.all.flatMap(listReady).some((pod) => this.#replicas.isHidden(pod));
     const limit = this.#limits.isAnyNodeExcused ? ", and one node looks failed" : "";
+    const isUntried = this.#workloads.all.flatMap(listReady).some((pod) => this.#replicas.isUntried(pod));
+    const untried = isUntried ? "; some pods have never responded" : "";
     const elections = this.#workloads.all
       .filter(({ hasElection }) => hasElection)
       .map(({ service }) => `; ${service} has an election`);
-    return `in east: ${isSilent ? "some pods are silent for a daemon" : "no trouble"}${limit}${elections.join("")}; ${this.steps.at(-1)}`;
+    return `in east: ${isSilent ? "some pods are silent for a daemon" : "no trouble"}${limit}${untried}${elections.join("")}; ${this.steps.at(-1)}`;
   }
 
   async #run(forMs: number): Promise<void> {

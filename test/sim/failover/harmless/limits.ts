@@ -12,6 +12,8 @@ const RETURN_MS = 30_000;
  * The limits that the manual states. For the daemon, both look exactly like a failure:
  * - A new NetworkPolicy for some running pods of a service moves traffic, if they are the only checked pods on their node.
  * - A port that only the elected pod opens counts as failed while the daemon sees only the other pods, and just after an election.
+ *
+ * A pod that has never responded is tried only once a minute, so it does not count as checked in the first minute after a policy ends.
  */
 export class StatedLimits {
   readonly #clock: Clock;
@@ -31,6 +33,7 @@ export class StatedLimits {
 
   /** Must be called after each change. */
   update(): void {
+    this.#replicas.update();
     this.#updateNodes();
     for (const workload of this.#workloads.all) if (workload.hasElection) this.#updateElection(workload);
   }
@@ -62,7 +65,8 @@ export class StatedLimits {
       .filter(({ hasHostNetwork }) => !hasHostNetwork)
       .flatMap((workload) => listReady(workload).map((pod) => ({ workload, pod })));
     for (const [node, onNode] of Map.groupBy(pods, ({ pod }) => pod.node)) {
-      if (!onNode.every(({ pod }) => this.#workloads.isBlocked(pod))) continue;
+      if (!onNode.every(({ pod }) => this.#workloads.isBlocked(pod) || this.#replicas.isUntried(pod)))
+        continue;
       if (this.#isExcused(node) || onNode.some(({ workload, pod }) => this.#isSingledOut(workload, pod)))
         this.#lookedFailedMs.set(node, this.#clock.now());
     }
