@@ -169,6 +169,20 @@ test("HealthCheck leaves a port that has always refused only if it responds in s
   assert.deepEqual([world.avoided(), world.west.unexplained], [ALL, undefined]);
 });
 
+test("HealthCheck keeps leaving pods that refuse after their cluster has returned from an outage", async () => {
+  using world = await startWorld();
+  let isDown = false;
+  world.network.fail((address) => !isDown && among(CART_PODS)(address), "refused");
+  world.network.fail((address) => isDown && inWest(address));
+  await world.run(ENDPOINT_MS);
+  isDown = true;
+  world.setPeer(WEST, "unreachable");
+  await world.run(60_000);
+  isDown = false;
+  world.setPeer(WEST, "connected");
+  await world.run(60_000, () => assert.deepEqual(world.avoided(), ALL));
+});
+
 for (const [result, cause] of [
   ["refused", "refuses"],
   ["rejected", "noRoute"],
