@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EXTERNAL_TURN_MS, TICK_MS } from "../../src/health/sampler.ts";
 import { DEFAULT_RULES } from "../../src/model/failover.ts";
+import { findClusterCauses } from "../../src/resolve/moves/cluster-causes.ts";
 import { CART, EAST, HTTP, makeEndpoint, WEST, wishes } from "../resolve/builders.ts";
 import {
   addressesOf,
@@ -181,6 +182,38 @@ test("HealthCheck keeps leaving pods that refuse after their cluster has returne
   isDown = false;
   world.setPeer(WEST, "connected");
   await world.run(60_000, () => assert.deepEqual(world.avoided(), ALL));
+});
+
+test("HealthCheck does not let old refusals keep out pods that a policy hides after an outage", async () => {
+  using world = await startWorld((world) => world.export("blog/web", podsOn([1, 2], 1, 20)));
+  const repair = world.network.fail(among(CART_PODS), "refused");
+  await world.run(120_000);
+  repair();
+  world.network.fail(among(CART_PODS));
+  await world.run(60_000);
+  const restore = world.network.fail(inWest);
+  world.setPeer(WEST, "unreachable");
+  await world.run(120_000);
+  restore();
+  world.setPeer(WEST, "connected");
+  await world.run(20_000);
+  assert.deepEqual(world.avoided(), []);
+});
+
+test("a move names the hold of pods that the limit for overloads had kept in use", async () => {
+  using world = await startWorld();
+  const repair = world.network.fail(among(CART_PODS.slice(1)));
+  await world.run(ENDPOINT_MS);
+  const before = world.resolve();
+  repair();
+  await world.run(3_000);
+  const losses = findClusterCauses(before, world.resolve(), "http", [], 0).filter(
+    ({ effect }) => effect === "takes",
+  );
+  assert.deepEqual(
+    losses.map(({ text }) => text),
+    ["west has endpoints that respond again, and wait for the end of the hold"],
+  );
 });
 
 for (const [result, cause] of [

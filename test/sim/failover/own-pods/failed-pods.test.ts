@@ -120,6 +120,16 @@ test("clients leave a pod on a broken node that an operator lists in its own End
   assert.deepEqual(scene.reached(), ["10.1.1.1", "10.1.2.1"]);
 });
 
+test("clients leave a broken node again soon after an outage of the leader's node", async () => {
+  await using scene = await startScene({ cart: podsOn(1, 1, 2, 3, 4, 5), web: podsOn(2, 1, 2, 3, 4, 5) });
+  scene.network.fail(onNodes(5));
+  await expectLeft(scene, "10.1.5.1");
+  const repair = scene.network.fail(onNodes(2, 3, 4));
+  await scene.run(20_000);
+  repair();
+  await expectLeft(scene, "10.1.5.1", 5_500);
+});
+
 test("clients leave a local VM that times out, also after a restart and an outage of the daemon's node, until it responds again", async () => {
   await using scene = await startWithVms();
   const repair = scene.network.fail(among(VMS.slice(1)));
