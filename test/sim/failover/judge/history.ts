@@ -87,8 +87,7 @@ export function judgeHistory(script: Script, report: Report, expectations: Expec
     ...entries
       .filter((entry) => entry.kind === "move" && !failures.includes(entry))
       .filter(({ message }) => causesOf(message).some((text) => FAILURE.test(text)))
-      // A pause takes traffic from an unreachable standby whose pods respond. The rule for the state decides whether that is a failover.
-      .filter(({ message }) => !causesOf(message).includes("the checks are paused"))
+      .filter(({ message }) => !mayBeSettled(message))
       .map((each) => about(each, "is not marked as a failure")),
     ...failures
       .filter(({ atMs }) => atMs < faultMs - SLACK_MS)
@@ -99,6 +98,16 @@ export function judgeHistory(script: Script, report: Report, expectations: Expec
       .filter(({ lasting, code = "" }) => healed && lasting && !healed.problems.includes(code))
       .map((each) => about(each, "is ongoing after the healing")),
   ];
+}
+
+/**
+ * Whether a decision may have settled the fault that a move names. The rule for the state then decides whether there is a failover. A pause
+ * takes traffic from an unreachable standby, and a drained cluster can fail while it is the last resort.
+ */
+function mayBeSettled(message: string): boolean {
+  const causes = causesOf(message);
+  const drained = /^Traffic moved from last resort: (\S+) \(draining\) to last resort/.exec(message)?.[1];
+  return causes.includes("the checks are paused") || causes.every((text) => text.startsWith(`${drained} `));
 }
 
 function findOmissions(
