@@ -309,6 +309,24 @@ test("a failback that a drain has suspended keeps no failover of an attached Ser
   assert.deepEqual(await listOngoing(east), []);
 });
 
+test("a move of an attached Service names the drain that makes its own pods too few", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setRules(CART, { ...DEFAULT_RULES, mode: "spill" });
+  east.cluster.annotate("cart", { "causeway.dev/attach": "cart" });
+  east.cluster.setPods(CART, podsOf(1, 3, 3));
+  east.setWest({ pods: podsOf(2, 4, 4) });
+  await east.start();
+  east.cluster.setPods(CART, podsOf(1, 2, 3));
+  await east.pass(60);
+  east.cluster.setMember(EAST, { drain: {} });
+  await east.pass(60);
+  const moves = (await listMoves(east)).filter((line) => /Service .*Traffic moved/.test(line));
+  assert.match(
+    moves.at(-1)!,
+    /east has too few ready endpoints for all its traffic, and this cluster is draining/,
+  );
+});
+
 test("a port that only the own pods have does not hide the failover of an attached Service", async () => {
   await using east = new RecordingCluster([
     { ...HTTP, targetPort: 8080 },
