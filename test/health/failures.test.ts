@@ -184,6 +184,22 @@ test("HealthCheck keeps leaving pods that refuse after their cluster has returne
   await world.run(60_000, () => assert.deepEqual(world.avoided(), ALL));
 });
 
+test("HealthCheck keeps leaving pods that have long refused, if their nodes return last from an outage", async () => {
+  using world = await startWorld((world) => world.export("blog/web", podsOn([8, 9], 1, 20)));
+  let down: (address: string) => boolean = () => false;
+  world.network.fail((address) => !down(address) && among(CART_PODS)(address), "refused");
+  world.network.fail((address) => down(address));
+  await world.run(300_000);
+  down = inWest;
+  world.setPeer(WEST, "unreachable");
+  await world.run(30_000);
+  down = among(CART_PODS);
+  world.setPeer(WEST, "connected");
+  await world.run(15_000, () => assert.deepEqual(world.avoided(), ALL));
+  down = () => false;
+  await world.run(30_000, () => assert.deepEqual(world.avoided(), ALL));
+});
+
 test("HealthCheck does not let old refusals keep out pods that a policy hides after an outage", async () => {
   using world = await startWorld((world) => world.export("blog/web", podsOn([1, 2], 1, 20)));
   const repair = world.network.fail(among(CART_PODS), "refused");
