@@ -186,7 +186,7 @@ test("HealthCheck keeps leaving pods that refuse after their cluster has returne
 
 test("HealthCheck keeps leaving pods that have long refused, if their nodes return last from an outage", async () => {
   using world = await startWorld((world) => world.export("blog/web", podsOn([8, 9], 1, 20)));
-  let down: (address: string) => boolean = () => false;
+  let down: typeof inWest = () => false;
   world.network.fail((address) => !down(address) && among(CART_PODS)(address), "refused");
   world.network.fail((address) => down(address));
   await world.run(300_000);
