@@ -184,7 +184,7 @@ test("HealthCheck keeps leaving pods that refuse after their cluster has returne
   await world.run(60_000, () => assert.deepEqual(world.avoided(), ALL));
 });
 
-test("HealthCheck keeps leaving pods that have long refused, if their nodes return last from an outage", async () => {
+test("HealthCheck keeps leaving pods that refused for longer than an outage, if their nodes return last", async () => {
   using world = await startWorld((world) => world.export("blog/web", podsOn([8, 9], 1, 20)));
   let down: typeof inWest = () => false;
   world.network.fail((address) => !down(address) && among(CART_PODS)(address), "refused");
@@ -200,7 +200,7 @@ test("HealthCheck keeps leaving pods that have long refused, if their nodes retu
   await world.run(30_000, () => assert.deepEqual(world.avoided(), ALL));
 });
 
-test("HealthCheck does not let old refusals keep out pods that a policy hides after an outage", async () => {
+test("HealthCheck does not let old refusals keep out pods that a policy hides after a longer outage", async () => {
   using world = await startWorld((world) => world.export("blog/web", podsOn([1, 2], 1, 20)));
   const repair = world.network.fail(among(CART_PODS), "refused");
   await world.run(120_000);
