@@ -75,8 +75,9 @@ export async function measureFailoverDuringChurn(demo: Demo, rate: number): Prom
   const untilLast = writes.slice(0, writes.findLastIndex(({ isOfFailover }) => isOfFailover) + 1);
   const during = untilLast.filter(({ atMs }) => atMs >= verdictMs);
   const others = during.filter(({ isOfFailover }) => !isOfFailover).length;
-  const tookMs = untilLast.at(-1)!.atMs - verdictMs;
+  const firstMs = untilLast.find(({ isOfFailover }) => isOfFailover)!.atMs - verdictMs;
+  const lastMs = untilLast.at(-1)!.atMs - verdictMs;
   console.log(`A failover of ${MOVING} services at ${rate} changes per second`);
-  console.log(`  ${during.length - others} writes, the last ${tookMs} ms after the verdict`);
+  console.log(`  ${during.length - others} writes, from ${firstMs} to ${lastMs} ms after the verdict`);
   checkFigure("other writes that began in that time", others, "", { atMost: MAX_OTHER_WRITES });
 }
