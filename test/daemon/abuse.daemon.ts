@@ -13,7 +13,7 @@ import { encodeMember } from "../../src/wire/member-record.ts";
 import { makeEndpoint, makeRecord } from "../resolve/builders.ts";
 import { eventually } from "../support/eventually.ts";
 import { MaliciousPeer, type MaliciousSession } from "../support/malicious-peer.ts";
-import { type DemoClusters, dig, openDemoClusters, status, verdictOf } from "./demo-clusters.ts";
+import { type DemoClusters, dig, openDemoClusters, patchMember, status, verdictOf } from "./demo-clusters.ts";
 import { IMPORTS, identity, MEMBERS, SLICES } from "./kinds.ts";
 
 const WEST = parseClusterId("west");
@@ -282,20 +282,19 @@ describe("a compromised member", () => {
   });
 
   test("cannot use up the ClusterIPs of this cluster", async () => {
-    const grant = (maxServices: number) =>
-      east.api.storage.patch(MEMBERS, { name: "north" }, { spec: { grants: { maxServices } } });
+    const grant = (maxServices: number) => patchMember(east, "north", { grants: { maxServices } });
     const many = Array.from({ length: 9 }, (_, at) => `shop/many-${at}`);
     const importedCount = () =>
       east.api.storage
         .list(IMPORTS, { namespace: "shop" })
         .filter(({ metadata }) => metadata.name?.startsWith("many-")).length;
-    grant(5); // The limit includes shop/evil, so 4 of the 9 services fit.
+    await grant(5); // The limit includes shop/evil, so 4 of the 9 services fit.
     await refused("TooManyServices", "WithinLimits", () => {
       for (const service of many) claim(service, []);
     });
     await eventually("some are imported", () => importedCount() === 4);
     await eventually("the rest is reported", () => isTold("TooManyServices", "WithinLimits"));
-    grant(50);
+    await grant(50);
     await eventually("all are imported", () => importedCount() === many.length);
     await eventually("nothing is reported any more", () => !isTold("TooManyServices", "WithinLimits"));
     for (const service of many) liar.log.store.retract(parseServiceName(service));
@@ -356,7 +355,7 @@ describe("a compromised member", () => {
   });
 
   test("is removed without side effects when it is revoked", async () => {
-    east.api.storage.patch(MEMBERS, { name: "north" }, { spec: { revoked: true } });
+    await patchMember(east, "north", { revoked: true });
     await eventually("north is revoked", async () => (await verdictOf(east, "north")) === "revoked");
     await eventually(
       "what it exported is gone",

@@ -10,9 +10,10 @@ import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { type Query, queryDns } from "../../src/dns/dns-client.ts";
 import type { buildStatus } from "../../src/http/status/status.ts";
 import { messageOf } from "../../src/model/errors.ts";
+import type { JsonObject } from "../../src/text/json.ts";
 import { type Check, eventually, poll } from "../support/eventually.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
-import { EXPORTS } from "./kinds.ts";
+import { EXPORTS, MEMBERS } from "./kinds.ts";
 
 export type Status = ReturnType<typeof buildStatus>;
 
@@ -176,4 +177,14 @@ export function exportService({ api }: RunningCluster, name: string, namespace =
 
 export function unexportService({ api }: RunningCluster, name: string, namespace = "shop"): void {
   api.storage.delete(EXPORTS, { name, namespace });
+}
+
+/** Patches the spec of a ClusterSetMember once it exists. The daemon may create it after the imports from that cluster. */
+export async function patchMember(
+  { id, api }: RunningCluster,
+  name: string,
+  spec: JsonObject,
+): Promise<void> {
+  await eventually(`${id} has the member ${name}`, () => api.storage.get(MEMBERS, { name }) !== undefined);
+  api.storage.patch(MEMBERS, { name }, { spec });
 }

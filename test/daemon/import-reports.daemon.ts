@@ -8,8 +8,8 @@ import { NAMESPACES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/re
 import { EARLY_RELEASES } from "../released/released.ts";
 import { extractRelease, whyNoRelease } from "../released/source.ts";
 import { eventually } from "../support/eventually.ts";
-import { exportService, openDemoClusters, status, verdictOf } from "./demo-clusters.ts";
-import { EXPORTS, MEMBERS } from "./kinds.ts";
+import { exportService, openDemoClusters, patchMember, status, verdictOf } from "./demo-clusters.ts";
+import { EXPORTS } from "./kinds.ts";
 
 const LEDGER = { namespace: "pay", name: "ledger" };
 /** East and north reach each other only through west. */
@@ -54,7 +54,7 @@ describe("import reports", { concurrency: true }, () => {
     createNamespace(clusters.of("west"));
     createNamespace(north);
     await untilImported(east, /^True Imported by 3 of 3 clusters$/);
-    north.api.storage.patch(MEMBERS, { name: "east" }, { spec: { grants: { namespaces: ["shop"] } } });
+    await patchMember(north, "east", { grants: { namespaces: ["shop"] } });
     await untilImported(east, /^False Imported by 2 of 3 clusters; north: the namespace is not granted/);
     await eventually("the status has the condition", async () =>
       (await status(east)).exports.some(({ imported }) => imported?.reason === "NamespaceNotGranted"),

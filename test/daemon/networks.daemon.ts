@@ -4,8 +4,8 @@ import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { ENDPOINT_SLICES, NODES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import { eventually } from "../support/eventually.ts";
-import { type DemoClusters, dig, exportService, openDemoClusters } from "./demo-clusters.ts";
-import { EXPORTS, IMPORTS, MEMBERS } from "./kinds.ts";
+import { type DemoClusters, dig, exportService, openDemoClusters, patchMember } from "./demo-clusters.ts";
+import { EXPORTS, IMPORTS } from "./kinds.ts";
 
 const ORDERS = { namespace: "shop", name: "orders" };
 const ORDERS_NAME = "orders.shop.svc.clusterset.local";
@@ -66,11 +66,10 @@ test("a Service of another network is reached through its load balancer or node 
   assert.match(await explained.text(), /through the load balancer of its Service/);
   assert.match(reached(clusters.of("west")), /^10\.10\./, "in the same network nothing changed");
 
-  const grant = (range: string) =>
-    north.api.storage.patch(MEMBERS, { name: "east" }, { spec: { grants: { addresses: [range] } } });
-  grant("198.51.100.0/24");
+  const grant = (range: string) => patchMember(north, "east", { grants: { addresses: [range] } });
+  await grant("198.51.100.0/24");
   await eventually("a load balancer that was not granted is not used", () => reached(north) === "");
-  grant("192.0.2.0/24");
+  await grant("192.0.2.0/24");
   await eventually(
     "grants apply to the external addresses, not to the pods behind them",
     () => reached(north) === "192.0.2.1:80",
@@ -98,7 +97,7 @@ test("an annotation replaces the load balancer, within the ranges of the exporte
   });
   await eventually("north uses the load balancer again", () => reached(north) === "192.0.2.1:80");
 
-  north.api.storage.patch(MEMBERS, { name: "east" }, { spec: { grants: { addresses: ["192.0.2.0/25"] } } });
+  await patchMember(north, "east", { grants: { addresses: ["192.0.2.0/25"] } });
   annotate("192.0.2.200");
   await eventually("an address that was not granted is not used", () => reached(north) === "");
   annotate(null);

@@ -13,8 +13,8 @@ import { addressesIn, decode } from "../dns/decode.ts";
 import { TcpClient, UdpClient } from "../dns/raw-clients.ts";
 import { query } from "../dns/wire.ts";
 import { eventually } from "../support/eventually.ts";
-import { type DemoClusters, openDemoClusters, ready, type Status } from "./demo-clusters.ts";
-import { EXPORTS, IMPORTS, MEMBERS, SLICES } from "./kinds.ts";
+import { type DemoClusters, openDemoClusters, patchMember, ready, type Status } from "./demo-clusters.ts";
+import { EXPORTS, IMPORTS, SLICES } from "./kinds.ts";
 
 const ZONE = "global.example.com";
 const NAME = `cart.shop.${ZONE}`;
@@ -120,17 +120,16 @@ test("each export publishes only its own addresses, on all name servers, also on
 });
 
 test("a load balancer that is not granted is left out, and reported", async () => {
-  const grant = (addresses: readonly string[] | null) =>
-    east.api.storage.patch(MEMBERS, { name: "west" }, { spec: { grants: { addresses } } });
-  grant(["10.20.0.0/16"]);
+  const grant = (addresses: readonly string[] | null) => patchMember(east, "west", { grants: { addresses } });
+  await grant(["10.20.0.0/16"]);
   await untilAnswer(EAST_LB, [east]);
   assert.match(
     await outsideProblems(east),
     /^OutsideNotPublished: .*west \(192.0.2.2 is refused: it is outside the granted ranges/,
   );
-  grant(["192.0.2.0/24"]);
+  await grant(["192.0.2.0/24"]);
   await untilAnswer(`${EAST_LB} ${WEST_LB}`, [east]);
-  grant(null);
+  await grant(null);
 });
 
 test("a restarted daemon answers the names that it has restored, and denies none while a member is silent", async () => {

@@ -13,6 +13,7 @@ import {
   dig,
   exportService,
   openDemoClusters,
+  patchMember,
   ready,
   status,
   verdictOf,
@@ -55,12 +56,13 @@ after(async () => {
   releaseFolder.remove();
 });
 
-function translate({ api }: RunningCluster, name: string, to: string | undefined, from = EAST_PODS): void {
-  api.storage.patch(
-    MEMBERS,
-    { name },
-    { spec: { translatedRanges: to === undefined ? null : [{ from, to }] } },
-  );
+function translate(
+  cluster: RunningCluster,
+  name: string,
+  to: string | undefined,
+  from = EAST_PODS,
+): Promise<void> {
+  return patchMember(cluster, name, { translatedRanges: to === undefined ? null : [{ from, to }] });
 }
 
 function podsAt(prefix: string): string {
@@ -107,7 +109,7 @@ test("a translation applies to slices and names without a restart, only in its c
   const clusterSetIps = () => west.api.storage.get(IMPORTS, { namespace: "shop", name: "orders" })?.spec?.ips;
   await eventually("orders has its ClusterSet IPs", () => (clusterSetIps()?.length ?? 0) > 0);
   const ips = clusterSetIps();
-  translate(west, "east", "10.201.0.0/16");
+  await translate(west, "east", "10.201.0.0/16");
   await westUses(podsAt("10.201."));
   const single = await dig(west, `db-0.east.${DB}`);
   assert.match(single, /^10\.201\./);
@@ -138,15 +140,15 @@ test("reverse names and attached Services have the translated addresses", async 
 
 test("a member in another network is reached at its pods while it has a translation", async () => {
   assert.equal(inSlices(north), "");
-  translate(north, "east", "10.203.0.0/16");
+  await translate(north, "east", "10.203.0.0/16");
   await eventually("north has the pods", () => inSlices(north) === podsAt("10.203."));
-  translate(north, "east", undefined);
+  await translate(north, "east", undefined);
   await eventually("north has none", () => inSlices(north) === "");
 });
 
 test("the translation on a cluster's own ClusterSetMember has no effect, and is no fault", async () => {
-  translate(west, "west", "10.201.0.0/16", "10.20.0.0/16");
-  translate(west, "east", "10.201.0.0/17", "10.10.0.0/17");
+  await translate(west, "west", "10.201.0.0/16", "10.20.0.0/16");
+  await translate(west, "east", "10.201.0.0/17", "10.10.0.0/17");
   await eventually("west has read both", () =>
     ["west", "east"].every((name) => {
       const { metadata, status } = west.api.storage.get(MEMBERS, { name })!;
@@ -158,27 +160,27 @@ test("the translation on a cluster's own ClusterSetMember has no effect, and is 
   );
   for (const name of ["west", "east"]) assert.match(accepted(west, name), /^Accepted/);
   await westUses(podsAt("10.201."));
-  translate(west, "east", "10.201.0.0/16");
+  await translate(west, "east", "10.201.0.0/16");
 });
 
-test("the API server refuses ranges of different sizes or families", () => {
-  assert.throws(() => translate(west, "east", "10.201.0.0/17"), /must have the same size/);
-  assert.throws(() => translate(west, "east", "fd00::/16"), /must have the same IP family/);
-  assert.throws(
-    () => translate(west, "east", "10.201.0.0/16", "010.10.0.0/16"),
+test("the API server refuses ranges of different sizes or families", async () => {
+  await assert.rejects(translate(west, "east", "10.201.0.0/17"), /must have the same size/);
+  await assert.rejects(translate(west, "east", "fd00::/16"), /must have the same IP family/);
+  await assert.rejects(
+    translate(west, "east", "10.201.0.0/16", "010.10.0.0/16"),
     /must be a range of addresses/,
   );
 });
 
 test("a target that two members have gets no traffic, until one of them is revoked", async () => {
-  translate(west, "north", "10.201.0.0/16", "10.30.0.0/16");
+  await translate(west, "north", "10.201.0.0/16", "10.30.0.0/16");
   await westUses("");
   const cause = /10\.201\.0\.0\/16 overlaps 10\.201\.0\.0\/16, to which north is translated/;
   await eventually("the member has the cause", () => accepted(west, "east").startsWith("TranslationRefused"));
   assert.match(accepted(west, "east"), cause);
   const problem = (await status(west)).problems.find(({ code }) => code === "PodRangesOverlap");
   assert.match(problem?.message ?? "", cause);
-  west.api.storage.patch(MEMBERS, { name: "north" }, { spec: { revoked: true } });
+  await patchMember(west, "north", { revoked: true });
   await westUses(podsAt("10.201."));
   await eventually("the condition is true again", () => accepted(west, "east").startsWith("Accepted"));
 });
@@ -210,7 +212,7 @@ test("threat: a tenant that lists an address of the target as the API server's c
     endpoints,
   });
   for (const prefix of ["10.204.", "10.201."]) {
-    translate(west, "east", `${prefix}0.0/16`);
+    await translate(west, "east", `${prefix}0.0/16`);
     await westUses(podsAt(prefix));
   }
 });
@@ -222,11 +224,11 @@ test("a restart without the member changes no address, and the restored endpoint
   await start(west);
   for (const replica of [west, ...west.others]) assert.equal(await dig(replica, DB), podsAt("10.201."));
   await westUses(podsAt("10.201."));
-  translate(west, "east", "10.202.0.0/16");
+  await translate(west, "east", "10.202.0.0/16");
   await westUses(podsAt("10.202."));
-  translate(west, "east", undefined);
+  await translate(west, "east", undefined);
   await westUses(pods);
-  translate(west, "east", "10.201.0.0/16");
+  await translate(west, "east", "10.201.0.0/16");
   await westUses(podsAt("10.201."));
   await start(east);
 });

@@ -3,8 +3,12 @@ import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { DEPLOYMENTS } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
-import { type DemoClusters, exportService, openDemoClusters } from "../../daemon/demo-clusters.ts";
-import { MEMBERS } from "../../daemon/kinds.ts";
+import {
+  type DemoClusters,
+  exportService,
+  openDemoClusters,
+  patchMember,
+} from "../../daemon/demo-clusters.ts";
 import { eventually } from "../../support/eventually.ts";
 
 let clusters: DemoClusters;
@@ -67,13 +71,13 @@ test("the client's port serves only the files of the page", async () => {
 
 test("another cluster answers after a scale-down, and after a drain", async () => {
   const drainWest = (drain: { reason: string } | null) =>
-    clusters.of("north").api.storage.patch(MEMBERS, { name: "west" }, { spec: { drain } });
+    patchMember(clusters.of("north"), "west", { drain });
   scale("east", "cart", 0);
   await expectAll("cart", /^200 Hello from west/);
   scale("east", "cart", 2);
-  drainWest({ reason: "a test" });
+  await drainWest({ reason: "a test" });
   await expectAll("cart", /^200 Hello from east/);
-  drainWest(null);
+  await drainWest(null);
   await expectOne("cart.shop.svc.clusterset.local", /^200 Hello from west/);
 });
 
