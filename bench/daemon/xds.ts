@@ -5,7 +5,7 @@ import { isMainThread, parentPort, Worker, workerData } from "node:worker_thread
 import type { Demo, RunningCluster } from "../../src/demo/demo.ts";
 import type { EndpointSlice } from "../../src/embedded-kubernetes/api/kinds/service-types.ts";
 import type { ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
-import { status } from "../../test/daemon/demo-clusters.ts";
+import { patchMember, status } from "../../test/daemon/demo-clusters.ts";
 import { integer } from "../../test/sim/options.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { AdsClient } from "../../test/xds/ads-client.ts";
@@ -21,7 +21,6 @@ import { create, exportOne, readyImports } from "../support/many-services.ts";
 const TARGETS_PER_STREAM = 10;
 const STREAMS_PER_ADDRESS = 100;
 const ROUNDS = 3;
-const MEMBERS: ResourceName = "clustersetmembers.causeway.dev";
 const SLICES: ResourceName<EndpointSlice> = "endpointslices.discovery.k8s.io";
 const SOURCE = "multicluster.kubernetes.io/source-cluster";
 const IMPORT = "multicluster.kubernetes.io/service-name";
@@ -101,9 +100,7 @@ async function prepare(demo: Demo, services: number): Promise<void> {
     ["east", "west"],
     ["west", "east"],
   ] as const) {
-    const { storage } = clusterOf(demo, id).api;
-    await eventually(`${id} knows ${other}`, () => storage.get(MEMBERS, { name: other }) !== undefined);
-    storage.patch(MEMBERS, { name: other }, { spec: { grants: { namespaces: [] } } });
+    await patchMember(clusterOf(demo, id), other, { grants: { namespaces: [] } });
   }
   for (let at = 0; at < services; at += 1) {
     for (const id of ["east", "west"]) exportOne(clusterOf(demo, id), at, 2);
@@ -138,7 +135,7 @@ async function measure(demo: Demo, { streams, services }: Omit<Load, "port">): P
     const arrivals = Promise.all([streamsUse(thread, wanted), slicesUse(north, wanted, services)]);
     const startMs = nowMs();
     const drain = wanted === "east" ? { reason: "benchmark" } : null;
-    clusterOf(demo, "west").api.storage.patch(MEMBERS, { name: "west" }, { spec: { drain } });
+    await patchMember(clusterOf(demo, "west"), "west", { drain });
     const [streamMs, sliceMs] = (await arrivals).map((atMs) => atMs - startMs) as [number, number];
     console.log(
       `  ${drain ? "drain" : "end of the drain"}: last stream ${streamMs.toFixed(0)} ms, last EndpointSlice ${sliceMs.toFixed(0)} ms, ratio ${(streamMs / sliceMs).toFixed(2)}`,

@@ -3,7 +3,6 @@ import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { expectCommand } from "../../cli/common/expect-command.ts";
 import { exportService } from "../../daemon/demo-clusters.ts";
 import { CRDS, EXPORTS, IMPORTS, MEMBERS } from "../../daemon/kinds.ts";
-import { eventually } from "../../support/eventually.ts";
 import { restart } from "../operate/primaries.ts";
 import { CHECK, follow, run } from "./follow.ts";
 import {
@@ -72,7 +71,7 @@ follow({
   says: /apply the CRD, and set revocations and grants again/,
   async take() {
     await applyCrds(north);
-    await eventually("the daemon has created the members", async () => resetGrants());
+    await resetGrants();
   },
 });
 

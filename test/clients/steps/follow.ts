@@ -21,7 +21,7 @@ export interface Step {
   /** The command that prints the step. Default: `check` in north. */
   readonly report?: string;
   /** @param service a name in the namespace `shop`, whose objects are deleted afterwards */
-  stage(service: string, undo: DisposableStack): unknown;
+  stage(service: string, undo: AsyncDisposableStack): unknown;
   /** The words of the report that `take` follows. */
   readonly says?: RegExp;
   /** Default: runs each `repair:` of the problem. @param printed the report, from the line of the problem on */
@@ -37,7 +37,7 @@ export function follow({ code, when, says, report = `${CHECK} --context north`, 
   serviceCount += 1;
   const service = `shop/case-${serviceCount}`;
   test(`the step for ${code} ends it, and changes no other service${when ? `, ${when}` : ""}`, async () => {
-    using undo = new DisposableStack();
+    await using undo = new AsyncDisposableStack();
     undo.defer(resetGrants);
     undo.defer(() => remove(service));
     await untilReported(code, false);

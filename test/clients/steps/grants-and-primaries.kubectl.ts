@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
-import { status } from "../../daemon/demo-clusters.ts";
+import { patchMember, status } from "../../daemon/demo-clusters.ts";
 import { EXPORTS, SLICES } from "../../daemon/kinds.ts";
 import { eventually } from "../../support/eventually.ts";
 import { CONTEXTS } from "../operate/demo.ts";
@@ -10,7 +10,6 @@ import { cutLinks } from "../operate/primaries.ts";
 import { CHECK, commandAfter, follow, repair, run } from "./follow.ts";
 import {
   annotate,
-  changeMember,
   createNamespace,
   deploy,
   deployPrimary,
@@ -43,8 +42,8 @@ follow({
   code: "NamespaceNotGranted",
   when: "if two clusters export the service, and another namespace is refused too",
   report: "explain media/films --context north",
-  stage(_, undo) {
-    changeMember(north, "east", { grants: { namespaces: ["shop", "pay"] } });
+  async stage(_, undo) {
+    await patchMember(north, "east", { grants: { namespaces: ["shop", "pay"] } });
     for (const namespace of ["archive", "media"]) createNamespace(namespace);
     for (const service of ["archive/tapes", "media/films"]) deploy(undo.adopt(service, remove));
   },
@@ -84,7 +83,7 @@ follow({
 follow({
   code: "TooManyServices",
   async stage(service) {
-    changeMember(north, "east", { grants: { maxServices: 1 } });
+    await patchMember(north, "east", { grants: { maxServices: 1 } });
     await eventually(async () =>
       (await status(north)).problems.some(({ code }) => code === "NearServiceLimit"),
     );
@@ -99,7 +98,7 @@ follow({
 
 follow({
   code: "NearServiceLimit",
-  stage: () => changeMember(north, "east", { grants: { maxServices: 1 } }),
+  stage: () => patchMember(north, "east", { grants: { maxServices: 1 } }),
 });
 
 follow({

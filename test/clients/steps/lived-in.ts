@@ -4,8 +4,8 @@ import { appendFileSync } from "node:fs";
 import { stringify } from "yaml";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import type { JsonObject } from "../../../src/embedded-kubernetes/api/objects.ts";
-import { dig, exportService, status } from "../../daemon/demo-clusters.ts";
-import { EXPORTS, MEMBERS, SLICES } from "../../daemon/kinds.ts";
+import { dig, exportService, patchMember, status } from "../../daemon/demo-clusters.ts";
+import { EXPORTS, SLICES } from "../../daemon/kinds.ts";
 import { eventually } from "../../support/eventually.ts";
 import { useDemo } from "../operate/demo.ts";
 import { expectUsedIn, restart } from "../operate/primaries.ts";
@@ -95,10 +95,6 @@ export function scale(cluster: RunningCluster, service: string, replicas: number
   patch(cluster, "deployments.apps", service, { spec: { replicas } });
 }
 
-export function changeMember({ api }: RunningCluster, name: string, spec: JsonObject): void {
-  api.storage.patch(MEMBERS, { name }, { spec });
-}
-
 export function createPolicy({ api }: RunningCluster, service: string, rules: JsonObject): void {
   const metadata = keyOf(service);
   const spec = { targetRef: { name: metadata.name }, ...rules };
@@ -134,9 +130,9 @@ export async function deployPrimary(service: string): Promise<void> {
   await expectUsed(service, "east");
 }
 
-export function resetGrants(): void {
-  changeMember(north, "east", { grants: null });
-  changeMember(north, "west", { grants: { ...WEST_GRANTS, maxServices: null } });
+export async function resetGrants(): Promise<void> {
+  await patchMember(north, "east", { grants: null });
+  await patchMember(north, "west", { grants: { ...WEST_GRANTS, maxServices: null } });
 }
 
 /** With the number of IPv4 addresses that get traffic in east, west and north. Those of `cart` include its attached Service. */
@@ -152,7 +148,7 @@ const BYSTANDERS: Readonly<Record<string, readonly number[]>> = {
 async function moveIn(): Promise<void> {
   appendFileSync(north.configFile, stringify({ failover: { default: DEFAULT_POLICY } }));
   await restart(north);
-  resetGrants();
+  await resetGrants();
   createNamespace("pay");
   // The policy of the namespace has the name of a service that some tests add.
   createPolicy(north, "pay/api", { ...SHARED_POLICY, targetRef: { selector: {} } });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { JsonObject } from "../../../src/embedded-kubernetes/api/objects.ts";
 import type { ProblemCode } from "../../../src/model/problems.ts";
 import { expectCommand } from "../../cli/common/expect-command.ts";
-import { dig, exportService, status, unexportService } from "../../daemon/demo-clusters.ts";
+import { dig, exportService, patchMember, status, unexportService } from "../../daemon/demo-clusters.ts";
 import { EXPORTS } from "../../daemon/kinds.ts";
 import { RUNBOOKS } from "../../deploy/runbooks.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -12,7 +12,6 @@ import { cutLinks, reinstall } from "../operate/primaries.ts";
 import { CHECK, commandAfter, follow, repair, run } from "./follow.ts";
 import {
   annotate,
-  changeMember,
   createNamespace,
   createPolicy,
   deploy,
@@ -45,7 +44,7 @@ for (const context of ["north", "east"])
     code: "LastResort",
     when: `after a drain of the cluster, as ${context} reports it`,
     report: `${CHECK} --context ${context}`,
-    stage: () => changeMember(east, "east", { drain: {} }),
+    stage: () => patchMember(east, "east", { drain: {} }),
     says: /undrain east/,
   });
 
@@ -289,20 +288,20 @@ followConflict({
 
 follow({
   code: "Revoked",
-  stage: () => changeMember(north, "west", { revoked: true }),
+  stage: () => patchMember(north, "west", { revoked: true }),
   says: /remove `revoked`/,
-  take: () => changeMember(north, "west", { revoked: null }),
+  take: () => patchMember(north, "west", { revoked: null }),
 });
 
 follow({
   code: "EpochTooLow",
-  stage(service) {
-    changeMember(north, "west", { minEpoch: "9000000000000000" });
+  async stage(service) {
+    await patchMember(north, "west", { minEpoch: "9000000000000000" });
     deploy(service, [west]);
   },
   says: /remove that field/,
   async take(service) {
-    changeMember(north, "west", { minEpoch: null });
+    await patchMember(north, "west", { minEpoch: null });
     await expectUsed(service, "west");
   },
 });
@@ -310,13 +309,13 @@ follow({
 follow({
   code: "ClusterLeaving",
   report: "check --only daemon --context west",
-  stage: () => changeMember(west, "west", { leave: { drainSeconds: 3_600 } }),
+  stage: () => patchMember(west, "west", { leave: { drainSeconds: 3_600 } }),
 });
 
 follow({
   code: "ClusterLeft",
   report: "check --only daemon --context west",
-  stage: () => changeMember(west, "west", { leave: { drainSeconds: 0 } }),
+  stage: () => patchMember(west, "west", { leave: { drainSeconds: 0 } }),
 });
 
 const partition = new DisposableStack();

@@ -95,7 +95,7 @@ follow({
   code: "PeerNotFound",
   async stage(_, undo) {
     const server = createServer((socket) => socket.destroy()).listen(0, DEMO_HOST);
-    undo.defer(() => server.close());
+    undo.defer(() => void server.close());
     await once(server, "listening");
     await restartWith("gossip.peers", [...PEERS, `${DEMO_HOST}:${(server.address() as AddressInfo).port}`]);
   },
