@@ -1,5 +1,6 @@
 import { queryDns } from "../../dns/dns-client.ts";
 import { wireName } from "../../dns/message/name.ts";
+import { RCODE_SERVFAIL } from "../../dns/message/protocol.ts";
 import { NODES, PODS, SERVICES } from "../../embedded-kubernetes/api/kinds/resources.ts";
 import type { RunningCluster } from "../demo.ts";
 import { DEMO_HOST } from "../ports.ts";
@@ -52,13 +53,18 @@ export class Client {
     return this.#all.map(({ id }) => id).filter((id) => !this.#power.isOn(id));
   }
 
-  /** Returns the addresses from the first replica that answers. */
+  /** Returns the addresses from the first replica that answers. A SERVFAIL counts last, because a starting replica sends it. */
   async #resolve(name: string): Promise<readonly string[]> {
     const queries = [this.#cluster, ...this.#cluster.others].map(({ ports }) => {
       const server = { host: DEMO_HOST, port: ports.dns };
       return queryDns({ server, transport: "tcp", name, type: "A", timeoutMs: DNS_TIMEOUT_MS });
     });
-    const { answers } = await Promise.any(queries);
+    const successes = queries.map(async (query) => {
+      const reply = await query;
+      if (reply.rcode === RCODE_SERVFAIL) throw new Error("SERVFAIL");
+      return reply;
+    });
+    const { answers } = await Promise.any(successes).catch(() => Promise.any(queries));
     return answers.flatMap((answer) => ("address" in answer ? answer.address : []));
   }
 

@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { after, before, test } from "node:test";
+import { Power } from "../../../src/demo/power.ts";
+import { Client } from "../../../src/demo/requests/client.ts";
+import { DnsServer } from "../../../src/dns/server.ts";
 import { DEPLOYMENTS } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
 import {
   type DemoClusters,
@@ -9,6 +12,7 @@ import {
   openDemoClusters,
   patchMember,
 } from "../../daemon/demo-clusters.ts";
+import { ANY_PORT, silentLog } from "../../dns/server-under-test.ts";
 import { eventually } from "../../support/eventually.ts";
 
 let clusters: DemoClusters;
@@ -44,6 +48,18 @@ test("a request reaches another cluster once the service is exported", async () 
   for (const name of ["orders", "db"]) exportService(clusters.of("east"), name);
   await expectAll("orders", /^200 Hello from east: pod orders-/);
   await expectAll("db-0.east.db", /^200 Hello from east: pod db-0 /);
+});
+
+test("a request succeeds while another replica is starting", async () => {
+  await expectAll("cart", /^200 /);
+  await using unsynced = await DnsServer.start({ listen: [ANY_PORT], log: silentLog });
+  const north = clusters.of("north");
+  const starting = { ...north, ports: { ...north.ports, dns: unsynced.addresses[0]!.port } };
+  const all = clusters.demo.clusters;
+  using power = new Power(`${clusters.folder}/other-power`, new Map(all.map(({ id }) => [id, []])));
+  const client = new Client({ ...starting, others: [north] }, all, power);
+  for (let sent = 0; sent < 20; sent++)
+    assert.match((await client.request("cart.shop.svc.clusterset.local", 80)).text, /^Hello from/);
 });
 
 test("a request fails for a wrong port, and is refused for any other host", async () => {
