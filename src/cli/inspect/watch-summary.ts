@@ -1,0 +1,62 @@
+import type { Answer } from "../common/session.ts";
+import type { NamespaceReport } from "./namespace-report.ts";
+import {
+  attachedRows,
+  exportRows,
+  importRows,
+  listNotes,
+  type Peer,
+  type Problem,
+  pathOf,
+  type StatusReport,
+} from "./status-report.ts";
+
+/**
+ * The state of a cluster, as `status --watch` compares it. It has no ages, round-trip times or messages of problems, which
+ * change while the state stays the same. It also omits the peers' pod counts, which change with each scaling.
+ */
+interface ClusterSummary {
+  readonly problems: readonly Pick<
+    Problem,
+    "severity" | "code" | "object" | "effect" | "clusters" | "nodes"
+  >[];
+  readonly peers: readonly PeerSummary[];
+  readonly services: Pick<StatusReport, "exported" | "imported" | "moved" | "leavingRegion" | "promotable">;
+  /** The lines about drains, failbacks, load and the data plane. */
+  readonly notes: readonly string[];
+  /** The tables of `--services`. */
+  readonly tables: readonly (readonly string[])[];
+}
+
+interface PeerSummary extends Pick<Peer, "cluster" | "verdict" | "services" | "version"> {
+  readonly path: ReturnType<typeof pathOf>["state"];
+}
+
+/** `status --watch` prints the status again if this summary changes for any context. */
+export function summarizeForWatch(
+  report: Answer<StatusReport | NamespaceReport>,
+): ClusterSummary | NamespaceReport | "noAnswer" {
+  if (report.error !== undefined) return "noAnswer";
+  // A report that was read from the objects of a namespace has no ages, so all of it is compared.
+  if ("source" in report) return report;
+  const { exported, imported, moved, leavingRegion, promotable } = report;
+  return {
+    problems: report.problems.map(({ severity, code, object, effect, clusters, nodes }) => ({
+      severity,
+      code,
+      object,
+      ...(effect && { effect }),
+      ...(clusters && { clusters }),
+      ...(nodes && { nodes }),
+    })),
+    peers: report.peers.map(summarizePeer),
+    services: { exported, imported, moved, leavingRegion, promotable },
+    notes: listNotes(report).map(({ text }) => text),
+    tables: [...exportRows(report), ...importRows(report), ...attachedRows(report)],
+  };
+}
+
+function summarizePeer(peer: Peer): PeerSummary {
+  const { cluster, verdict, services, version } = peer;
+  return { cluster, verdict, services, version, path: pathOf(peer).state };
+}
