@@ -38,6 +38,15 @@ test("judgeConnections accepts one direction or a relay, and warns of the addres
   assert.deepEqual(judge("relayed", false, false), [0, 2]);
 });
 
+test("judgeConnections has the dial error of a member that has never connected", () => {
+  const [east, west] = [view("east", "west", "unknown", false), view("west", "east", "unknown", false)];
+  const withoutAddress = { ...east, identity: { ...east.identity, addresses: [] } };
+  assert.deepEqual(judgeConnections([withoutAddress, west]).failures, [
+    "east is not connected to west: it has never connected. Last attempt, at west.example:7300: ECONNREFUSED",
+    "west is not connected to east: east has no address, so it must open the connection",
+  ]);
+});
+
 test("join reports no connection from the last state that stopped daemons have left", async (t) => {
   const cluster = await twoClusters(t);
   cluster.answer("name=causeway ", { items: [] });
