@@ -259,7 +259,7 @@ test("reports give the shares of the hints, and name the clients that ignore hin
   const imported = resolve(states, { nodeZones: ["a", "b"] });
   const explained = explanationText(explain(imported));
   for (const text of [trafficOf(imported).because, explained])
-    assert.match(text, /xDS, Istio's ServiceEntries and outside clients ignore them/);
+    assert.match(text, /xDS, Istio's ServiceEntries and outside clients ignore them, and gateways may too/);
   assert.match(explained, /10\.3\.0\.1 \(c\) {2}chosen: only for clients that ignore topology hints/);
 });
 
