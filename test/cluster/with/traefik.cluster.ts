@@ -5,21 +5,19 @@ import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { allYamlOf } from "../../clients/documents.ts";
-import { readManual } from "../../clients/install/manual.ts";
 import { run } from "../commands.ts";
 import { installFromConda } from "../programs/conda.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { isOf, Traffic } from "../support/traffic.ts";
 import { answeredBy, deployWeb, lossText, scaleWeb, untilReserve, WEB_REPLICAS } from "../support/web.ts";
+import { RECIPE, SPLIT, WEST_SERVICE } from "./gateway-page.ts";
 
 const TRAEFIK_VERSION = "3.7.1";
 /** The Go module has the CRDs. */
 const GATEWAY_API = "sigs.k8s.io/gateway-api@v1.5.1";
 /** The second Traefik applies changes sooner than by default. */
 const [INGRESS_PORT, QUICK_INGRESS_PORT, GATEWAY_PORT] = [8_001, 8_002, 8_003];
-const PAGES = readManual("reference/dns") + readManual("topics/outside");
 
 const { clusters } = openClusters();
 const [other, own] = [clusters[0]!, clusters.at(-1)!];
@@ -110,14 +108,12 @@ kind: Gateway
 metadata: {name: public}
 spec: {gatewayClassName: traefik, listeners: [{name: http, protocol: HTTP, port: ${GATEWAY_PORT}}]}
 `);
-  const example = allYamlOf(PAGES)
-    .filter((text) => text.includes("cart-west"))
-    .join("---\n");
-  await apply(
-    example
-      .replaceAll("namespace: shop", `namespace: ${scene.namespace}`)
-      .replace(/clusters: west/, `clusters: ${other.id}`),
-  );
+  for (const example of [RECIPE, WEST_SERVICE, SPLIT])
+    await apply(
+      example
+        .replaceAll("namespace: shop", `namespace: ${scene.namespace}`)
+        .replace(/clusters: west/, `clusters: ${other.id}`),
+    );
   using traffic = new Traffic(own, { route: `http=127.0.0.1:${GATEWAY_PORT}` });
   const isRemote = (pod: string | undefined) => pod !== undefined && isOf(other, pod);
   await scene.within(60_000, "an answer from the other cluster", async () =>
