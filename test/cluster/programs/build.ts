@@ -67,6 +67,7 @@ interface Group {
 const PROGRAMS_MODULE = fileURLToPath(new URL("./", import.meta.url));
 export const NODE_MODULE = fileURLToPath(new URL("../node/", import.meta.url));
 export const ISTIOD_MODULE = fileURLToPath(new URL("istiod/", import.meta.url));
+export const ENVOY_GATEWAY_MODULE = fileURLToPath(new URL("envoy-gateway/", import.meta.url));
 export const CLUSTER_API_MODULE = fileURLToPath(new URL("cluster-api/", import.meta.url));
 export const CERT_MANAGER_MODULE = fileURLToPath(new URL("cert-manager/", import.meta.url));
 export const KARMADA_FLEET_MODULE = fileURLToPath(new URL("karmada-fleet/", import.meta.url));
@@ -109,6 +110,11 @@ const GROUPS = {
     module: ISTIOD_MODULE,
     packages: ["istio.io/istio/pilot/cmd/pilot-discovery"],
     rename: { "pilot-discovery": "istiod" },
+  },
+  "envoy-gateway": {
+    name: "envoy-gateway",
+    module: ENVOY_GATEWAY_MODULE,
+    packages: ["github.com/envoyproxy/gateway/cmd/envoy-gateway"],
   },
   karmada: {
     name: "karmada",
