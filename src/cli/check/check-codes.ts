@@ -20,6 +20,10 @@ export const CHECK_CODES: ReadonlyMap<string, string> = new Map([
   ["DisruptionBudget", "The daemon's PodDisruptionBudget does not fit the number of nodes or replicas"],
   ["DnsServer", "Service causeway-dns does not answer"],
   ["Drained", "A cluster is drained, so its pods are only a last resort"],
+  [
+    "GatewayRoute",
+    "A route of Gateway API has a backend that its controller cannot use, or that may not fail over",
+  ],
   ["KubernetesVersion", "This version of Kubernetes is too old"],
   ["MemberNotAccepted", "A ClusterSetMember has a setting that the daemon does not apply"],
   ["MemberNotJoined", "No cluster with the name of a ClusterSetMember has joined"],
