@@ -1,6 +1,7 @@
-import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter } from "node:path";
+import { kubeconfigFiles } from "../kubernetes/client/kubeconfig.ts";
 import { DaemonError, messageOf } from "../model/errors.ts";
 import { hasLoginFailed } from "../setup/api-error.ts";
 import { FIELD_MANAGER, ObjectApi } from "../setup/object-api.ts";
@@ -42,6 +43,15 @@ const MANAGER_FLAG = `--field-manager=${FIELD_MANAGER}`;
 const STDIN_FLAG = "--filename=-";
 const UNKNOWN_CONTEXT =
   /context ".+" does not exist|cannot locate context|context was not found for specified context/;
+
+/**
+ * Returns an error message if no kubeconfig file exists, because `kubectl config` treats a missing file as an empty one.
+ * The command has already copied `--kubeconfig` to the variable KUBECONFIG.
+ */
+export function missingKubeconfigText(): string | undefined {
+  const files = kubeconfigFiles(process.env);
+  return files.some(existsSync) ? undefined : `The kubeconfig ${files.join(delimiter)} does not exist`;
+}
 
 /** Runs kubectl for one context, with the logins, proxies and permissions of the user. */
 export class Kubectl implements AsyncDisposable {
@@ -166,7 +176,9 @@ export class Kubectl implements AsyncDisposable {
       return await this.#readConfig("{.current-context}");
     } catch (error) {
       if (!messageOf(error).includes("current-context must exist")) throw error;
-      throw new DaemonError("API_REFUSED", "The kubeconfig has no current context: name one with --context");
+      const message =
+        missingKubeconfigText() ?? "The kubeconfig has no current context: name one with --context";
+      throw new DaemonError("API_REFUSED", message);
     }
   }
 
@@ -188,7 +200,9 @@ export class Kubectl implements AsyncDisposable {
   }
 
   async #unknownContextError(): Promise<DaemonError> {
-    return new DaemonError("API_REFUSED", unknownContextText(this.context, await this.listContexts()));
+    const known = await this.listContexts();
+    const missing = known.length === 0 ? missingKubeconfigText() : undefined;
+    return new DaemonError("API_REFUSED", missing ?? unknownContextText(this.context, known));
   }
 
   async #execute(args: readonly string[], readsTerminal: boolean, input?: string): Promise<string> {

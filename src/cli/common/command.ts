@@ -12,7 +12,7 @@ import {
   exitStatusOfError,
   exitStatusOfSignal,
 } from "../exit-status.ts";
-import { Kubectl } from "../kubectl.ts";
+import { Kubectl, missingKubeconfigText } from "../kubectl.ts";
 import { parseChoice, parseSeconds } from "../options.ts";
 import { mayHavePassword, quoteArgument } from "./client-name.ts";
 import { expandContexts, isPattern } from "./context-patterns.ts";
@@ -240,7 +240,7 @@ async function selectContexts(
 ): Promise<SessionOptions["contexts"]> {
   if (!wantsAll && patterns === undefined) return contexts;
   const known = await new Kubectl("", { kubeconfig, timeoutMs: requestTimeoutMs }).listContexts();
-  if (known.length === 0) throw usageError("The kubeconfig has no contexts");
+  if (known.length === 0) throw usageError(missingKubeconfigText() ?? "The kubeconfig has no contexts");
   return patterns === undefined ? known : expandContexts(patterns, known);
 }
 

@@ -17,6 +17,8 @@ const MAX_ERROR_LENGTH = 64 * 1024;
 const PROMPT_AFTER_MS = 700;
 /** Lines that kubectl itself writes to standard error while it keeps running, among them those in the format of klog. */
 const LOG_LINES = /^([IWEF]\d{4} |Warning: |Error from server|error: ).*\n?/gm;
+/** The log of `kubectl proxy`. All other lines can be from a login plugin, even those that look like kubectl's errors. */
+const PROXY_LOG_LINES = /^([IW]\d{4} |E\d{4} [^\]\n]* proxy_server\.go:).*\n?/gm;
 
 let terminalQueue: Promise<unknown> = Promise.resolve();
 
@@ -84,9 +86,9 @@ export class KubectlProcess implements Disposable {
     return this.#stderr.trim();
   }
 
-  /** What a login plugin has written, each line once. */
+  /** The lines that a login plugin of `kubectl proxy` has written, without repetitions. */
   get loginOutput(): string {
-    return [...new Set(this.#stderr.replace(LOG_LINES, "").match(/.+\n/g))].join("");
+    return [...new Set(this.#stderr.replace(PROXY_LOG_LINES, "").match(/.+\n/g))].join("");
   }
 
   /** Whether a login waits for the user, which no time limit should end. */

@@ -36,6 +36,22 @@ test("an expired login shows the advice of its plugin", async (t) => {
   assert.doesNotMatch(await expectCommand("status", 3, /Run: cloud login/), /HTTP 500/);
 });
 
+test("a login plugin's error is shown even if it looks like a line of kubectl", async (t) => {
+  for (const prefix of ["error: ", "F0104 10:00:00.000000 7 cred.go:145] "]) {
+    usePlugin(t, `echo '${prefix}the session has expired' >&2; exit 1`);
+    assert.doesNotMatch(await expectCommand("status", 3, /the session has expired/), /proxy_server/);
+  }
+});
+
+test("a kubeconfig that does not exist is reported as missing, unless it is one file of a list", async (t) => {
+  const typo = `${folder}/typo.yaml`;
+  for (const contexts of ["", " --context east", " --all-contexts"])
+    await expectCommand(`status --kubeconfig ${typo}${contexts}`, 3, /typo\.yaml does not exist/);
+  setVariable(t, "KUBECONFIG", `${typo}:${demo.kubeconfig}`);
+  await expectCommand("status --context mars", 3, /No context is called mars; known are/);
+  await expectCommand("peers", 0);
+});
+
 test("an unknown context gets a suggestion or the known contexts, without the arguments of kubectl", async () => {
   await expectCommand(
     "status --context esat",
