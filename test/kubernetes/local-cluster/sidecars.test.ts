@@ -23,6 +23,8 @@ test("SidecarsWithoutServiceEntries follows the labels of Namespaces", async () 
     [{}, false],
     [REVISION, true],
     [{ ...REVISION, "istio-injection": "disabled" }, false],
+    [{ ...REVISION, "istio-injection": "true" }, false],
+    [{ ...REVISION, "istio-injection": "" }, false],
     [{ ...REVISION, "istio.io/dataplane-mode": "ambient" }, true],
     [{ ...INJECTED, "istio.io/dataplane-mode": "ambient" }, true],
   ] as const)
