@@ -18,6 +18,7 @@ const MAX_OTHER_WRITES = 40;
 interface Write {
   /** Wall clock, as in the daemon's log. */
   readonly atMs: number;
+  readonly resource: string;
   readonly isOfFailover: boolean;
 }
 
@@ -37,9 +38,9 @@ function recordWrites({ api: { faults, storage } }: RunningCluster): readonly Wr
   const writes: Write[] = [];
   const findFor = faults.findFor.bind(faults);
   faults.findFor = (request) => {
-    const { verb = "get", name = "" } = request.target ?? {};
+    const { verb = "get", name = "", plural = "" } = request.target ?? {};
     if (!["get", "list", "watch"].includes(verb))
-      writes.push({ atMs: Date.now(), isOfFailover: names.has(name) });
+      writes.push({ atMs: Date.now(), resource: plural, isOfFailover: names.has(name) });
     return findFor(request);
   };
   return writes;
@@ -74,10 +75,12 @@ export async function measureFailoverDuringChurn(demo: Demo, rate: number): Prom
   const verdictMs = readVerdictMs(north);
   const untilLast = writes.slice(0, writes.findLastIndex(({ isOfFailover }) => isOfFailover) + 1);
   const during = untilLast.filter(({ atMs }) => atMs >= verdictMs);
-  const others = during.filter(({ isOfFailover }) => !isOfFailover).length;
+  const others = during.filter(({ isOfFailover }) => !isOfFailover);
   const firstMs = untilLast.find(({ isOfFailover }) => isOfFailover)!.atMs - verdictMs;
   const lastMs = untilLast.at(-1)!.atMs - verdictMs;
   console.log(`A failover of ${MOVING} services at ${rate} changes per second`);
-  console.log(`  ${during.length - others} writes, from ${firstMs} to ${lastMs} ms after the verdict`);
-  checkFigure("other writes that began in that time", others, "", { atMost: MAX_OTHER_WRITES });
+  console.log(`  ${during.length - others.length} writes, from ${firstMs} to ${lastMs} ms after the verdict`);
+  checkFigure("other writes that began in that time", others.length, "", { atMost: MAX_OTHER_WRITES });
+  for (const [resource, { length }] of Map.groupBy(others, (each) => each.resource))
+    console.log(`    ${length} to ${resource}`);
 }

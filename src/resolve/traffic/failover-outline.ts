@@ -45,6 +45,14 @@ export function outlineOf(imported: ImportedService): FailoverOutline {
   return { used, leftOut, hasReadyEndpoint };
 }
 
+/** Whether a cluster receives traffic of a service at any port. This costs less than {@link outlineOf}. */
+export function hasTraffic(imported: ImportedService, exporter: ImportedCluster): boolean {
+  const isUsed = (each: ImportedEndpoint) =>
+    each.endpoint.ready &&
+    portsOf(imported, each).some((port) => receivesTraffic(imported, exporter, each, port));
+  return samplesOf(exporter).some(isUsed) && !isAvoidedByHints(imported, exporter);
+}
+
 /** The address records of a headless service do not depend on a port. */
 function portsOf({ type }: ImportedService, { ports }: ImportedEndpoint): readonly string[] {
   return type === "Headless" ? [""] : ports.map(({ name }) => name);

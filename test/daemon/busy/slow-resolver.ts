@@ -1,0 +1,33 @@
+import { syncBuiltinESMExports } from "node:module";
+import { mock } from "node:test";
+import timers from "node:timers/promises";
+import type { SimulatedDaemon } from "../../sim/failover/daemon.ts";
+import type { VirtualClock } from "../../support/virtual-clock.ts";
+
+/**
+ * Makes the resolver of a daemon need `costMs` of virtual time for each service, as if the daemon lacked CPU time. Until the result is
+ * disposed, use `clock.advance`: waiting for the resolver would never end, because the resolver waits for the clock.
+ */
+export function slowDownResolver(daemon: SimulatedDaemon, clock: VirtualClock, costMs: number): Disposable {
+  const { memory } = daemon.pipeline.resolver;
+  const [record, nextTurn] = [memory.record.bind(memory), timers.setImmediate];
+  let [cpuMs, busyUntilMs] = [0, 0];
+  const mocks = [
+    mock.method(memory, "record", (...args: Parameters<typeof record>) => {
+      cpuMs += costMs;
+      busyUntilMs = Math.max(busyUntilMs, clock.now()) + costMs;
+      return record(...args);
+    }),
+    mock.method(performance, "now", () => cpuMs),
+    mock.method(timers, "setImmediate", () =>
+      busyUntilMs > clock.now() ? clock.sleep(busyUntilMs - clock.now()) : nextTurn(),
+    ),
+  ];
+  syncBuiltinESMExports();
+  return {
+    [Symbol.dispose]() {
+      for (const each of mocks) each.mock.restore();
+      syncBuiltinESMExports();
+    },
+  };
+}
