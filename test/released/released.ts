@@ -18,6 +18,7 @@ export const RELEASES = [
   "ae2a2ca2",
   "1130928e",
   "51c547d4",
+  "b7a5c1d8",
 ] as const;
 export type Release = (typeof RELEASES)[number];
 

@@ -18,8 +18,8 @@ import {
 } from "./upgrade-checks.ts";
 import { exportAndReachOrders, startShop } from "./user.ts";
 
-const PREVIOUS = RELEASES[11];
-const PREVIOUS_IMAGE = "causeway:0.11.0";
+const PREVIOUS = RELEASES[12];
+const PREVIOUS_IMAGE = "causeway:0.12.0";
 
 const clusters = openClusters().clusters.slice(0, 2);
 const [east, west] = [clusters[0]!, clusters[1]!];

@@ -6,7 +6,7 @@ import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../../src/demo/ports.ts";
 import { DEPLOYMENTS } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
 import type { KubeObject } from "../../../src/embedded-kubernetes/api/objects.ts";
-import { fields, items } from "../../../src/text/json.ts";
+import { defined, fields, items } from "../../../src/text/json.ts";
 import {
   DOCUMENT_PATHS,
   EARLY_RELEASES,
@@ -144,7 +144,9 @@ for (const release of RELEASES)
           // A replica that was recording may fill a gap.
           const entries = releasedHistory(release, id)
             .filter(({ kind }) => kind !== "gap")
-            .map(({ kind, level, message, services }) => ({ kind, level, message, services }));
+            .map(({ kind, level, message, services, from, to, ports, causes, faults }) =>
+              defined({ kind, level, message, services, from, to, ports, causes, faults }),
+            );
           assert.ok(entries.length > 15);
           await eventually(`${id} reports ${entries.length} stored entries`, async () => {
             const response = await fetch(`http://${DEMO_HOST}:${clusters.of(id).ports.http}/history`);
