@@ -1,5 +1,5 @@
 import { type Document, isMap, parseDocument } from "yaml";
-import { text } from "../text/json.ts";
+import { fields, isJsonObject, text } from "../text/json.ts";
 import { findPasteError } from "../text/paste-errors.ts";
 import type { ConfigMap } from "./object-types.ts";
 import { usageError } from "./usage-error.ts";
@@ -12,6 +12,24 @@ export function parseSettings(configMap: ConfigMap): Document {
   throw usageError(
     `daemon.yaml in ConfigMap causeway is invalid: ${findPasteError(source) ?? document.errors[0]?.message ?? "it has no settings"}`,
   );
+}
+
+/** The key may be nested or have a dot. */
+export function readSetting(settings: Document, key: string): unknown {
+  const all = fields(settings.toJS());
+  return key.split(".").reduce<unknown>((group, name) => fields(group)[name], all) ?? all[key];
+}
+
+/** Whether a value of {@link parseSettings} is absent, blank or null. The daemon then uses the default. */
+export function isUnset(value: unknown): boolean {
+  return !value || (typeof value === "string" && /^(~|null|Null|NULL)$/.test(value));
+}
+
+/** Returns the fault if a group of settings, such as `dns`, is set to something other than a map. */
+export function findGroupFault(settings: Document, group: string): string | undefined {
+  const value = readSetting(settings, group);
+  if (isUnset(value) || isJsonObject(value)) return undefined;
+  return `${group} in ConfigMap causeway must be a map of keys: got ${JSON.stringify(value)}`;
 }
 
 /** Returns the prefix of the SPIFFE ID that is the same in the certificates of all clusters of a clusterset. */

@@ -7,7 +7,10 @@ export const CHECK_CODES: ReadonlyMap<string, string> = new Map([
     "The controller that renews this cluster's certificate is missing, or a pod of it does not run",
   ],
   ["CertificateExpiresSoon", "The certificate of this cluster expires within seven days"],
-  ["ClassicKubeDns", "The cluster's DNS ignores the pods that Causeway adds to a headless Service"],
+  [
+    "ClassicKubeDns",
+    "kube-dns ignores the pods that Causeway adds to a headless Service, or lacks a node cache",
+  ],
   [
     "ClusterDns",
     "The cluster's DNS server does not forward to the daemon, or no query has confirmed that it does",

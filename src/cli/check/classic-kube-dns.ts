@@ -1,9 +1,18 @@
 import { nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
+import { DNSMASQ_NOTICE } from "../../setup/cluster-dns/dns-plan.ts";
 import { findClusterDns } from "../../setup/cluster-dns/find-servers.ts";
 import type { ObjectApi } from "../../setup/object-api.ts";
 import { listText } from "../../text/printable.ts";
 import type { CheckFinding } from "./finding.ts";
+
+export const DNSMASQ_FINDING: CheckFinding = {
+  group: "dns",
+  code: "ClassicKubeDns",
+  result: "info",
+  message: DNSMASQ_NOTICE,
+  next: "causeway docs dns",
+};
 
 /**
  * Classic kube-dns watches only Endpoints (kubernetes/dns, pkg/dns/dns.go), so it misses the slices that Causeway adds.

@@ -11,12 +11,13 @@ import {
   type PolicyHint,
   readPolicyHint,
 } from "../install/policy-hints.ts";
-import { checkClassicKubeDns } from "./classic-kube-dns.ts";
+import { checkClassicKubeDns, DNSMASQ_FINDING } from "./classic-kube-dns.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type CheckFinding, passed, type Remedy } from "./finding.ts";
 import { checkReverseRanges } from "./reverse-ranges.ts";
 
 const CHECK = { group: "dns", code: "ClusterDns" } as const;
+const NEEDS_CORRECTION = "the settings of the cluster's DNS need a correction";
 
 /** Checks the settings of the cluster's DNS, and whether the daemon's queries through it are answered. */
 export async function checkClusterDns(
@@ -39,6 +40,7 @@ export async function checkClusterDns(
   return [
     judgeClusterDns(plan, forwarding, address, commands, hint),
     ...outdatedFindings(plan, commands),
+    ...(plan.isDnsmasqUncached ? [DNSMASQ_FINDING] : []),
     ...checkReverseRanges(reverseRanges, status?.attached ?? []),
     ...(await checkClassicKubeDns(api, viewOf(status).resolver, status?.attached ?? [])),
   ];
@@ -90,13 +92,14 @@ export function judgeClusterDns(
     details: steps.flatMap((step) => step.trimEnd().split("\n")),
     ...remedy,
   });
+  if (plan.hasInvalidSetting) return warn(NEEDS_CORRECTION, instructions);
   // An answered query outweighs settings that this command does not understand, unless CoreDNS has answered it itself.
   const isProven = isVerified(forwarding) && plan.locallyAnsweredZones.length === 0;
   const isExplained = isProven && lacksNames && !missingZones.some(isReverseZone);
   if (instructions.length > 0 && !isExplained)
     return warn(
       missing === ""
-        ? "the settings of the cluster's DNS need a correction"
+        ? NEEDS_CORRECTION
         : `found no setting that makes all DNS servers of the cluster forward ${missing} to ${address}`,
       instructions,
     );

@@ -1,8 +1,9 @@
 import { hash } from "node:crypto";
 import { Document, isMap } from "yaml";
+import { NAMED_SETTINGS } from "../../config/config.ts";
 import { CA_SECRET, TLS_SECRET } from "../../controllers/certificate/secrets.ts";
 import { NODE_AGENT_NAME } from "../../model/node-agent.ts";
-import { clustersetUri, parseSettings } from "../../setup/daemon-settings.ts";
+import { clustersetUri, findGroupFault, parseSettings, readSetting } from "../../setup/daemon-settings.ts";
 import { CRD_FILES, INSTALL_FILES, readManifests, releasedImage } from "../../setup/deploy-files.ts";
 import type { ConfigMap, KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
@@ -23,8 +24,8 @@ import {
   refuseOtherNamespace,
 } from "./installation.ts";
 import { findPullSecrets, setPullSecrets } from "./pull-secret.ts";
-import { applySettings, checkCombination, quoted, readSetting, type Settings } from "./settings-file.ts";
-import { keepUserChanges } from "./user-changes.ts";
+import { applySettings, checkCombination, quoted, type Settings } from "./settings-file.ts";
+import { invalidRecordWarnings, keepUserChanges } from "./user-changes.ts";
 
 /** For an undefined option, the existing installation keeps its value. */
 export interface InstallOptions extends GossipServiceOptions {
@@ -55,6 +56,8 @@ export interface InstallPlan {
   readonly kept: readonly string[];
   /** The keys of the settings that `--config` resets to their defaults. */
   readonly reset: readonly string[];
+  /** The unreadable values that the installation replaces. */
+  readonly warnings: readonly string[];
   /** All objects to apply, except the CRDs and those of the node agent. */
   readonly objects: readonly KubeObject[];
 }
@@ -88,7 +91,15 @@ export function planInstallation(options: InstallOptions, found: Installation): 
   const defaults = configMap.toJS() as ConfigMap;
   const settings = parseSettings(findObject(found, "ConfigMap", "causeway") ?? defaults);
   const { clusterId } = options;
+  const faultsBefore = listGroupFaults(settings);
   const reset = updateSettings(settings, parseSettings(defaults), options, found);
+  const warnings = [
+    ...Array.from(
+      faultsBefore.difference(listGroupFaults(settings)),
+      (fault) => `${fault}. This value is replaced`,
+    ),
+    ...[...found.objects.values()].flatMap(invalidRecordWarnings),
+  ];
   const settingsText = settings.toString({ lineWidth: 0, flowCollectionPadding: false });
   if (options.settings) checkCombination(settingsText);
   configMap.setIn(["data", "daemon.yaml"], settingsText);
@@ -138,6 +149,7 @@ export function planInstallation(options: InstallOptions, found: Installation): 
     advertise,
     kept,
     reset,
+    warnings,
     objects,
   };
 }
@@ -198,6 +210,7 @@ function updateSettings(
   ] as const) {
     if (values === undefined) continue;
     if (!isMap(settings.get(section))) settings.delete(section);
+    settings.delete(`${section}.${key}`);
     // An older daemon refuses a setting that it does not know, even an empty one.
     if (values.length > 0) settings.setIn([section, key], values.map(quoted));
     else if (settings.has(section)) settings.deleteIn([section, key]);
@@ -210,6 +223,11 @@ function updateSettings(
       `This cluster belongs to ${before}: uninstall Causeway before you change the clusterset`,
     );
   return reset;
+}
+
+function listGroupFaults(settings: Document): ReadonlySet<string> {
+  const groups = new Set(NAMED_SETTINGS.flatMap(({ key }) => /^(\w+)\./.exec(key)?.[1] ?? []));
+  return new Set([...groups].flatMap((group) => findGroupFault(settings, group) ?? []));
 }
 
 /** The setting is a list, or a text with commas. */

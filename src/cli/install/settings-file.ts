@@ -2,8 +2,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Document, isMap, Scalar } from "yaml";
 import { findFileProblems, readSettingsFiles } from "../../config/read-config.ts";
+import { readSetting } from "../../setup/daemon-settings.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { fields, isJsonObject } from "../../text/json.ts";
+import { isJsonObject } from "../../text/json.ts";
 import { PlainScalar } from "../../text/plain-scalar.ts";
 
 /** Values by the keys of their settings, such as `failover.default`. `null` stands for the default. */
@@ -61,12 +62,6 @@ export function applySettings(document: Document, settings: Settings, defaults: 
     document.setIn(path, node);
   }
   return reset;
-}
-
-/** The key may be nested or have a dot. */
-export function readSetting(settings: Document, key: string): unknown {
-  const all = fields(settings.toJS());
-  return key.split(".").reduce<unknown>((group, name) => fields(group)[name], all) ?? all[key];
 }
 
 /** @throws DaemonError CONFIG_INVALID if the daemon would not start with this configuration */

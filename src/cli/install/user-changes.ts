@@ -48,6 +48,15 @@ export function keepUserChanges(defaults: KubeObject, live: KubeObject | undefin
   return { object: { ...defaults, metadata: { ...defaults.metadata, annotations }, spec }, kept };
 }
 
+/** Returns a warning if an object's record of the defaults is unreadable. {@link keepUserChanges} then keeps fewer changes. */
+export function invalidRecordWarnings(live: KubeObject | undefined): readonly string[] {
+  const recorded = live?.metadata.annotations?.[DEFAULTS_ANNOTATION];
+  if (live === undefined || !recorded || isJsonObject(parseJson(recorded))) return [];
+  return [
+    `Annotation ${DEFAULTS_ANNOTATION} of ${live.kind} ${live.metadata.name} is not a JSON object, so install may undo your changes of that object`,
+  ];
+}
+
 /** Server-side apply replaces a node selector as a whole, so the keys that the user has added must be in the manifest. */
 function keepNodeSelector(spec: unknown, live: unknown): unknown {
   const own = fields(fields(fields(live).template).spec).nodeSelector;

@@ -4,10 +4,17 @@ import { DNS_SETTINGS } from "../../config/dns-settings.ts";
 import { familyOf, parseAddress } from "../../model/network/address.ts";
 import { fields, items, text } from "../../text/json.ts";
 import { ApiError, type Failure } from "../api-error.ts";
-import { parseSettings } from "../daemon-settings.ts";
+import { findGroupFault, isUnset, parseSettings, readSetting } from "../daemon-settings.ts";
 import type { ObjectApi } from "../object-api.ts";
 import { usageError } from "../usage-error.ts";
-import { type DnsChange, type DnsPlan, MANUAL, NOTHING_TO_DO, type Wanted } from "./dns-plan.ts";
+import {
+  type DnsChange,
+  type DnsPlan,
+  MANUAL,
+  NOTHING_TO_DO,
+  planCorrection,
+  type Wanted,
+} from "./dns-plan.ts";
 import { findClusterDns } from "./find-servers.ts";
 import { planDns } from "./plan-dns.ts";
 import { showConfigMap } from "./platforms.ts";
@@ -18,6 +25,11 @@ export interface DaemonView {
   /** The first name server of its pod. */
   readonly resolver?: string | undefined;
   readonly zones?: readonly string[] | undefined;
+}
+
+interface DnsSettings extends Pick<Wanted, "zones" | "reverseRanges"> {
+  /** Set if the group `dns` cannot be read. The other fields then have the defaults. */
+  readonly fault: string | undefined;
 }
 
 /** Selects the slices of this cluster's pods. Imported endpoints are in slices of other controllers. */
@@ -41,6 +53,8 @@ export async function planClusterDns(
   ]);
   const { reverseRanges } = settings;
   const zones = view.zones ?? settings.zones;
+  if (settings.fault !== undefined)
+    return planCorrection(`${settings.fault}. Correct it, and repeat the command`, zones);
   if (address === undefined) {
     const instruction = `Service causeway-dns does not exist yet, and DNS needs its address: ${MANUAL}`;
     return { ...NOTHING_TO_DO, missingZones: zones, instructions: [instruction] };
@@ -84,22 +98,24 @@ export async function readDaemonAddress(api: ObjectApi, namespace: string): Prom
   return service?.spec.clusterIP || undefined;
 }
 
-export async function readDnsSettings(
-  api: ObjectApi,
-  namespace: string,
-): Promise<Record<"zones" | "reverseRanges", readonly string[]>> {
+export async function readDnsSettings(api: ObjectApi, namespace: string): Promise<DnsSettings> {
   const configMap = await api.get("ConfigMap", "causeway", namespace);
-  const dns = configMap?.data?.["daemon.yaml"] ? fields(fields(parseSettings(configMap).toJS()).dns) : {};
+  const settings = configMap?.data?.["daemon.yaml"] ? parseSettings(configMap) : undefined;
   const read = (key: "zones" | "reverseRanges") => {
     const setting = DNS_SETTINGS[key];
-    if (!dns[key]) return setting.fallback;
-    const parsed = setting.parse(dns[key]);
+    const value = settings && readSetting(settings, `dns.${key}`);
+    if (isUnset(value)) return setting.fallback;
+    const parsed = setting.parse(value);
     if (parsed.kind === "value") return parsed.value;
     throw usageError(
-      `dns.${key} in ConfigMap causeway must be ${setting.form}: got ${JSON.stringify(dns[key])}`,
+      `dns.${key} in ConfigMap causeway must be ${setting.form}: got ${JSON.stringify(value)}`,
     );
   };
-  return { zones: read("zones"), reverseRanges: read("reverseRanges") };
+  return {
+    zones: read("zones"),
+    reverseRanges: read("reverseRanges"),
+    fault: settings && findGroupFault(settings, "dns"),
+  };
 }
 
 /** Lists the nodes' pod ranges, which many network plugins ignore, and the addresses that have names in the cluster's domain. */

@@ -105,6 +105,7 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
   const instead = changes.flatMap((change) => instructionInsteadOf(change, block, wanted.isForced) ?? []);
   const isChanged = instead.length === 0;
   const plan = {
+    ...NOTHING_TO_DO,
     missingZones,
     changes,
     instructions: [...conflicts, ...claims.map(claimInstruction), ...separate.instructions],

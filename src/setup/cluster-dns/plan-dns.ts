@@ -1,9 +1,15 @@
 /** Decides what makes the cluster's DNS forward the zones to the daemon. */
-import { fields, items, parseJson, text } from "../../text/json.ts";
-import type { KubeObject } from "../object-types.ts";
 import { CorefileError, named } from "./corefile.ts";
-import { type DnsPlan, MANUAL, NOTHING_TO_DO, separateReverseZones, type Wanted } from "./dns-plan.ts";
+import {
+  type DnsPlan,
+  MANUAL,
+  NOTHING_TO_DO,
+  planCorrection,
+  separateReverseZones,
+  type Wanted,
+} from "./dns-plan.ts";
 import type { ClusterDns } from "./find-servers.ts";
+import { OPENSHIFT_SERVERS, planOpenShiftServers, readOpenShiftServers } from "./openshift-servers.ts";
 import { findOwnBlocks, isOutdated } from "./own-blocks.ts";
 import { findListener, planCoreDns } from "./plan-coredns.ts";
 import {
@@ -15,25 +21,32 @@ import {
 } from "./platforms.ts";
 import {
   type ConfigSource,
+  type Forwarded,
   findFiles,
   findServingBlock,
   hostOfUpstream,
   readConfiguration,
   upstreamsOf,
-  zonesOf,
 } from "./server-blocks.ts";
-
-/** The servers of each forwarded zone. */
-type Forwarded = ReadonlyMap<string, readonly string[]>;
+import {
+  formatStubDomains,
+  forwardedBy,
+  KUBE_DNS_CONFIG_MAP,
+  type KubeDnsSettings,
+  parseKubeDnsSettings,
+  type StubDomains,
+} from "./stub-domains.ts";
 
 /** NodeLocal DNSCache replaces this word by the address of the cluster's DNS server. */
 const CLUSTER_DNS_PLACEHOLDER = "__PILLAR__CLUSTER__DNS__";
+const CACHE = "NodeLocal DNSCache";
 
 export function planDns(dns: ClusterDns, wanted: Wanted): DnsPlan {
   const { cache } = dns;
-  const server = planServer(dns, wanted);
+  const kubeDns = parseKubeDnsSettings(dns.kubeDnsData, cache !== undefined);
+  const server = planServer(dns, kubeDns, wanted);
   const forCache = cache
-    ? withSyntaxErrors(cache, wanted, () => planCache(cache, dns, wanted))
+    ? withSyntaxErrors(cache, wanted, () => planCache(cache, dns, kubeDns, wanted))
     : NOTHING_TO_DO;
   return {
     ...server,
@@ -41,11 +54,19 @@ export function planDns(dns: ClusterDns, wanted: Wanted): DnsPlan {
     instructions: [...server.instructions, ...forCache.instructions],
     warnings: [...server.warnings, ...localDnsWarnings(dns.unknownResolver, wanted.zones)],
     outdatedBlocks: [...server.outdatedBlocks, ...forCache.outdatedBlocks],
+    hasInvalidSetting: server.hasInvalidSetting || forCache.hasInvalidSetting,
+    isDnsmasqUncached: isDnsmasqUncached(dns),
     unknownResolver: dns.unknownResolver,
   };
 }
 
-function planServer({ server, cache, stubDomains }: ClusterDns, wanted: Wanted): DnsPlan {
+/** If the workload of kube-dns was not found, assume the classic version, which has dnsmasq. */
+function isDnsmasqUncached({ server, cache, unknownResolver }: ClusterDns): boolean {
+  const hasDnsmasq = server.kind === "kube-dns" && server.hasDnsmasq !== false;
+  return hasDnsmasq && cache === undefined && unknownResolver === undefined;
+}
+
+function planServer({ server, cache }: ClusterDns, kubeDns: KubeDnsSettings, wanted: Wanted): DnsPlan {
   const { address } = wanted;
   switch (server.kind) {
     case "CoreDNS": {
@@ -55,18 +76,14 @@ function planServer({ server, cache, stubDomains }: ClusterDns, wanted: Wanted):
       return withSyntaxErrors(server, wanted, () => planCoreDns(server, wanted, isKubespray ?? false));
     }
     case "kube-dns":
-      return planEntries(readStubDomains(stubDomains), wanted, (zones) => {
-        const added = Object.fromEntries(zones.map((zone) => [zone, [address]]));
-        const others = Object.entries(fields(parseJson(stubDomains))).filter(
-          ([zone]) => !isAmong(zone, zones),
-        );
-        const all = JSON.stringify({ ...Object.fromEntries(others), ...added });
-        return `kube-dns: set stubDomains of ConfigMap kube-system/kube-dns to this:\n${all}`;
-      });
+      if (kubeDns.kind === "invalid") return planInvalidConfigMap("kube-dns", kubeDns.fault, wanted);
+      return planEntries(forwardedBy(kubeDns.stubDomains), wanted, (zones) =>
+        stubDomainsInstruction("kube-dns", kubeDns.stubDomains, zones, address),
+      );
     case "OpenShift":
       return planEntries(readOpenShiftServers(server.operator), wanted, (_, zones) => {
         const all = JSON.stringify(planOpenShiftServers(server.operator, zones, address));
-        return `OpenShift: set spec.servers of dns.operator/default to this:\n${all}`;
+        return `OpenShift: set ${OPENSHIFT_SERVERS} to this:\n${all}`;
       });
     case "unknown":
       return planEntries(
@@ -94,8 +111,39 @@ function planEntries(
   };
 }
 
+function stubDomainsInstruction(
+  reader: string,
+  present: StubDomains,
+  zones: readonly string[],
+  address: string,
+): string {
+  const all = new Map([...present, ...zones.map((zone) => [zone, [address]] as const)]);
+  return `${reader}: set stubDomains of ${KUBE_DNS_CONFIG_MAP} to this:\n${formatStubDomains(all)}`;
+}
+
+function planInvalidConfigMap(reader: string, fault: string, { zones }: Wanted): DnsPlan {
+  const instruction = `${fault}, so ${reader} ignores the whole ConfigMap: correct it, and repeat the command`;
+  return planCorrection(instruction, zones);
+}
+
 /** The cache is never edited: a mistake there ends DNS on all nodes at once. */
-function planCache(cache: ConfigSource, dns: ClusterDns, wanted: Wanted): DnsPlan {
+function planCache(cache: ConfigSource, dns: ClusterDns, kubeDns: KubeDnsSettings, wanted: Wanted): DnsPlan {
+  if (kubeDns.kind === "valid") return planCacheZones(cache, dns, kubeDns.stubDomains, wanted);
+  const plan = planCacheZones(cache, dns, new Map(), wanted);
+  // With kube-dns, `planServer` reports the fault.
+  if (dns.server.kind === "kube-dns") return plan;
+  // The fault does not affect the daemon's zones if the cache's own Corefile forwards them, and no stub domain names them.
+  const written = dns.kubeDnsData.stubDomains?.toLowerCase() ?? "";
+  const isAffected = plan.missingZones.length > 0 || wanted.zones.some((zone) => written.includes(zone));
+  return isAffected ? planInvalidConfigMap(CACHE, kubeDns.fault, wanted) : plan;
+}
+
+function planCacheZones(
+  cache: ConfigSource,
+  dns: ClusterDns,
+  stubDomains: StubDomains,
+  wanted: Wanted,
+): DnsPlan {
   const { blocks } = readConfiguration(cache);
   const listener = findListener(blocks, "53");
   if (listener === undefined || importsCustomBlocks(listener.main.file)) return NOTHING_TO_DO;
@@ -105,13 +153,12 @@ function planCache(cache: ConfigSource, dns: ClusterDns, wanted: Wanted): DnsPla
   const hasBlock = (zone: string) =>
     blocks.some(({ addresses }) => addresses.some((each) => each.zone === zone));
   // The cache generates a block for each stub domain, and does not start with a second one.
-  const stubDomains = readStubDomains(dns.stubDomains);
   const isStubDomain = (zone: string) => dns.server.kind === "kube-dns" || stubDomains.has(zone);
   const duplicates = zones
     .filter((zone) => isStubDomain(zone) && hasBlock(zone))
     .map(
       (zone) =>
-        `NodeLocal DNSCache: remove the block for ${zone} from ${subject}. With the stub domain as well, the cache does not start`,
+        `${CACHE}: remove the block for ${zone} from ${subject}. With the stub domain as well, the cache does not start`,
     );
   const leadsToDaemon = (upstream: string) =>
     [wanted.address, CLUSTER_DNS_PLACEHOLDER, ...dns.serviceAddresses].includes(upstream);
@@ -119,11 +166,17 @@ function planCache(cache: ConfigSource, dns: ClusterDns, wanted: Wanted): DnsPla
     (zone) =>
       !isStubDomain(zone) && !upstreamsOf(findServingBlock(blocks, zone, port), zone).some(leadsToDaemon),
   );
+  // With kube-dns, `planServer` checks the addresses of the stub domains.
+  const staleZones = zones.filter(
+    (zone) =>
+      dns.server.kind !== "kube-dns" &&
+      stubDomains.get(zone)?.map(hostOfUpstream).some(leadsToDaemon) === false,
+  );
+  const corrected =
+    staleZones.length > 0 ? [stubDomainsInstruction(CACHE, stubDomains, staleZones, wanted.address)] : [];
   const misdirected = missingZones
     .filter(hasBlock)
-    .map(
-      (zone) => `NodeLocal DNSCache: make the block for ${zone} in ${subject} forward to ${wanted.address}`,
-    );
+    .map((zone) => `${CACHE}: make the block for ${zone} in ${subject} forward to ${wanted.address}`);
   const block = {
     template: "node-local-dns",
     zones: missingZones.filter((zone) => !hasBlock(zone)),
@@ -137,8 +190,8 @@ function planCache(cache: ConfigSource, dns: ClusterDns, wanted: Wanted): DnsPla
     .map(({ file }) => ({ place: showConfigMap(file.configMap), isChanged: false }));
   return {
     ...NOTHING_TO_DO,
-    missingZones,
-    instructions: [...duplicates, ...misdirected, ...added],
+    missingZones: [...missingZones, ...staleZones],
+    instructions: [...duplicates, ...corrected, ...misdirected, ...added],
     outdatedBlocks,
   };
 }
@@ -150,53 +203,6 @@ function withSyntaxErrors({ mounts, path }: ConfigSource, { zones }: Wanted, pla
     if (!(error instanceof CorefileError)) throw error;
     const subject = showConfigMap(findFiles(mounts, path)[0]!.configMap);
     const instruction = `The Corefile of ${subject}, or a file that it imports, is invalid (${error.message}): correct it, and repeat the command`;
-    return { ...NOTHING_TO_DO, missingZones: zones, instructions: [instruction] };
+    return planCorrection(instruction, zones);
   }
-}
-
-function readStubDomains(json: string): Forwarded {
-  return new Map(
-    Object.entries(fields(parseJson(json))).flatMap(([zone, servers]) => entriesOf([zone], items(servers))),
-  );
-}
-
-function readOpenShiftServers({ spec }: KubeObject): Forwarded {
-  return new Map(
-    items(fields(spec).servers)
-      .map(fields)
-      .flatMap(({ zones, forwardPlugin }) => entriesOf(items(zones), items(fields(forwardPlugin).upstreams))),
-  );
-}
-
-/** Takes the zones out of all other entries, because CoreDNS does not start with two blocks for a zone. */
-function planOpenShiftServers(
-  { spec }: KubeObject,
-  zones: readonly string[],
-  address: string,
-): readonly object[] {
-  const servers = items(fields(spec).servers).map(fields);
-  const own = servers.find(({ name }) => name === "causeway");
-  const others = servers
-    .filter((server) => server !== own)
-    .map((server) => ({
-      ...server,
-      zones: items(server.zones).filter((zone) => !isAmong(text(zone), zones)),
-    }))
-    .filter((server) => server.zones.length > 0);
-  return [
-    ...others,
-    { name: "causeway", zones, forwardPlugin: { ...fields(own?.forwardPlugin), upstreams: [address] } },
-  ];
-}
-
-function isAmong(written: string, zones: readonly string[]): boolean {
-  return zonesOf(written).every((zone) => zones.includes(zone));
-}
-
-function entriesOf(
-  zones: readonly unknown[],
-  servers: readonly unknown[],
-): readonly [string, readonly string[]][] {
-  const upstreams = servers.map((server) => hostOfUpstream(text(server)));
-  return zones.flatMap((zone) => zonesOf(text(zone))).map((zone) => [zone, upstreams]);
 }

@@ -56,6 +56,9 @@ export interface Configuration {
   readonly userFile: ConfigFile | undefined;
 }
 
+/** The servers of each forwarded zone, without the default port. */
+export type Forwarded = ReadonlyMap<string, readonly string[]>;
+
 export const IMPORTED_KEY = "causeway.server";
 /** Ends imports that form a cycle. */
 const MAX_IMPORTS = 1_000;

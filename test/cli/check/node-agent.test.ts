@@ -21,6 +21,8 @@ test("check counts the nodes of the agent, and warns if the DaemonSet or the dae
   cluster.answer("/daemonsets/causeway-node-agent", READY);
   cluster.answer("/configmaps/causeway", {});
   await check(1, /! NodeAgent: .* lacks the setting.*\n +repair: .* install --node-agent on/);
+  cluster.answer("/configmaps/causeway", { data: { "daemon.yaml": "nodeAgent: [" } });
+  await check(0, /may be overlooked\. daemon\.yaml in ConfigMap causeway is invalid/);
   const containers = [{ args: ["--node-agent-namespace=causeway-node-agent"] }];
   cluster.answer("/daemonsets/causeway-node-agent", NOT_FOUND);
   cluster.answer("/deployments/causeway ", { spec: { template: { spec: { containers } } } });

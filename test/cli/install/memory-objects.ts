@@ -14,13 +14,14 @@ const KINDS_BY_VERSION = {
   "discovery.k8s.io/v1": ["EndpointSlice"],
   "multicluster.x-k8s.io/v1beta1": ["ServiceImport"],
   "networking.k8s.io/v1": ["NetworkPolicy"],
+  "operator.openshift.io/v1": ["DNS"],
   "policy/v1": ["PodDisruptionBudget"],
   "rbac.authorization.k8s.io/v1": ["ClusterRoleBinding"],
 };
 const VERSIONS = new Map(
   Object.entries(KINDS_BY_VERSION).flatMap(([version, kinds]) => kinds.map((kind) => [kind, version])),
 );
-const CLUSTER_SCOPED = /^(Cluster|Custom|Namespace|Node|Validating)/;
+const CLUSTER_SCOPED = /^(Cluster|Custom|DNS|Namespace|Node|Validating)/;
 
 /** The objects of a cluster, without validation or controllers. Tests name them `Kind/name`, and commands by their paths. */
 export class MemoryObjects {
@@ -99,7 +100,7 @@ function keyOf({ kind, metadata }: KubeObject): string {
 }
 
 function pluralOf(kind: string): string {
-  return `${kind.toLowerCase().replace(/y$/, "ie")}s`;
+  return `${kind.toLowerCase().replace(/y$/, "ie").replace(/s$/, "se")}s`;
 }
 
 function isSelected(selector: string, labels: Readonly<Record<string, string>> = {}): boolean {

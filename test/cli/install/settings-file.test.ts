@@ -3,12 +3,8 @@ import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { parseDocument } from "yaml";
-import {
-  applySettings,
-  checkCombination,
-  readSetting,
-  readSettings,
-} from "../../../src/cli/install/settings-file.ts";
+import { applySettings, checkCombination, readSettings } from "../../../src/cli/install/settings-file.ts";
+import { readSetting } from "../../../src/setup/daemon-settings.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-settings-`);

@@ -38,6 +38,13 @@ for (const [directives, removed] of [
   ["hosts /etc/hosts corp.example clusterset.local", "the zone from it"],
   ["file db.zone clusterset.local", WHOLE],
   ["forward clusterset.local 192.0.2.99", WHOLE],
+  ["etcd corp.example clusterset.local", "the zone from it"],
+  ["auto clusterset.local {\ndirectory /etc/zones\n}", WHOLE],
+  ["secondary clusterset.local {\ntransfer from 192.0.2.99\n}", WHOLE],
+  ["k8s_external clusterset.local", WHOLE],
+  ["grpc clusterset.local 192.0.2.99", WHOLE],
+  ["route53 clusterset.local.:Z1 corp.example.:Z2", "the zone from it"],
+  ["azure group:clusterset.local", WHOLE],
 ] as const)
   test(`install reports a conflict, and leaves the zone to ${JSON.stringify(directives)}`, async (t) => {
     const east = withDirectives(t, directives);
@@ -53,6 +60,7 @@ for (const [directives, isAdded] of [
   ["file clusterset.local corp.example", true],
   ["forward local 192.0.2.99", true],
   [TO_DAEMON, false],
+  [`grpc clusterset.local 192.0.2.99\n${TO_DAEMON}`, false],
   [`template ANY AAAA clusterset.local {\nrcode NOERROR\n}\n${TO_DAEMON}`, false],
   ["template ANY AAAA clusterset.local {\nrcode NOERROR\n}", true],
   [`forward . /etc/resolv.conf\n${TO_DAEMON}`, true],

@@ -178,12 +178,13 @@ test("planClusterDns reports a block that takes the names of all services from t
 });
 
 test("planClusterDns accepts forwarding that the administrator has set up, and removeForwarding leaves it", async () => {
+  const withKubeDns = kubeDns({ "clusterset.local": [DAEMON] });
   const corefile = `${mainBlock()}dns://clusterset.local {\n    forward . ${DAEMON}:53\n}\n`;
   const servers = [{ zones: ["clusterset.local"], forwardPlugin: { upstreams: [`${DAEMON}:53`] } }];
   for (const objects of [
     coreDns(corefile),
     coreDns(mainBlock(".:53", `forward clusterset.local ${DAEMON}`)),
-    kubeDns({ "clusterset.local": [DAEMON] }),
+    withKubeDns,
     [
       {
         apiVersion: "operator.openshift.io/v1",
@@ -193,7 +194,11 @@ test("planClusterDns accepts forwarding that the administrator has set up, and r
       },
     ],
   ])
-    assert.deepEqual(await new DnsObjects(objects).plan(), { ...NOTHING_TO_DO, unknownResolver: undefined });
+    assert.deepEqual(await new DnsObjects(objects).plan(), {
+      ...NOTHING_TO_DO,
+      isDnsmasqUncached: objects === withKubeDns,
+      unknownResolver: undefined,
+    });
   assert.match(
     (await removeForwarding(new DnsObjects(coreDns(corefile)).api, NAMESPACE)).join(),
     /they stay/,

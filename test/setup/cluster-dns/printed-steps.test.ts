@@ -106,7 +106,7 @@ test("the Corefile for EKS keeps every server block, from install and from check
 
 test("the stub domains for kube-dns keep the other zones", async () => {
   const corp = { "corp.example": ["10.0.0.2"] };
-  const [json = ""] = await textsToCopy(kubeDns({ ...corp, "clusterset.local.": ["10.96.0.5"] }));
+  const [json = ""] = await textsToCopy(kubeDns({ ...corp, "clusterset.local": ["10.96.0.5"] }));
   assert.deepEqual(JSON.parse(json), { ...corp, "clusterset.local": [DAEMON] });
 });
 
