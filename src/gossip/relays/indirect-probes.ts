@@ -1,4 +1,5 @@
 import type { ClusterId } from "../../model/names.ts";
+import { TokenBucket } from "../../runtime/token-bucket.ts";
 import { signProbe } from "../../trust/signatures.ts";
 import { toHex } from "../../wire/binary.ts";
 import type { ProbeReply, ProbeRequest } from "../../wire/frames.ts";
@@ -50,6 +51,11 @@ interface RelayedProbe {
 /** Maximum number of probes that are relayed at the same time. Further requests are answered without contacting the target. */
 const RELAYED_MAX_COUNT = 512;
 /**
+ * Probes that are forwarded to another relay may use this part of its frame rate limit. The answers to the probes that it forwards
+ * in return need the same part.
+ */
+const FORWARDED_FRAMES_SHARE = 0.25;
+/**
  * Maximum number of further relays. Even 1,000 clusters are only 3 or 4 hops apart. In a full mesh, the probe of a missed peer
  * allows none. `RelayChecks` recognises it by that.
  */
@@ -71,6 +77,7 @@ export class IndirectProbes {
   readonly #relayChecks: RelayChecks;
   readonly #probes = new Map<string, Probe>();
   readonly #relayed = new Map<string, RelayedProbe>();
+  readonly #forwardRates = new WeakMap<Session, TokenBucket>();
   readonly #scheduled = new Set<ClusterId>();
   readonly #nextScheduled: Timer;
 
@@ -194,13 +201,30 @@ export class IndirectProbes {
     const next = this.#relays.relayFor(target);
     if (this.#relayed.size >= RELAYED_MAX_COUNT) this.#answer(session, request);
     else if (direct !== undefined) this.#forward(session, direct, { ...request, hops: 0 });
-    else if (replica !== undefined) this.#forward(session, replica, request);
+    else if (replica !== undefined) this.#forwardToRelay(session, replica, request);
     // A prompt answer would tell the asker that this cluster has given up the target.
     else if (peer?.isAwaited) this.#forward(session, undefined, request);
     else if (hops > 0 && next !== undefined && next !== session)
-      this.#forward(session, next, { ...request, hops: hops - 1 });
+      this.#forwardToRelay(session, next, { ...request, hops: hops - 1 });
     else this.#answer(session, request);
     this.#relayChecks.receiveRequest(session, request);
+  }
+
+  /**
+   * Forwards a probe to another relay. Above the rate limit, the probe is answered without a signature. When a region fails, a hub
+   * receives thousands of probes in one second, and another hub would end the session if it received them all.
+   */
+  #forwardToRelay(from: Session, relay: Session, request: ProbeRequest): void {
+    if (this.#relayed.has(toHex(request.nonce))) return;
+    if (this.#forwardRateOf(relay).take(this.#context.nowMs)) this.#forward(from, relay, request);
+    else this.#answer(from, request);
+  }
+
+  #forwardRateOf(relay: Session): TokenBucket {
+    const { limits, nowMs } = this.#context;
+    const perSecond = limits.controlFramesPerSecond * FORWARDED_FRAMES_SHARE;
+    const burst = limits.controlFramesBurst * FORWARDED_FRAMES_SHARE;
+    return this.#forwardRates.getOrInsertComputed(relay, () => new TokenBucket(perSecond, burst, nowMs));
   }
 
   #forward(from: Session, to: Session | undefined, request: ProbeRequest): void {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { signProbe } from "../../../src/trust/signatures.ts";
 import type { ProbeReply } from "../../../src/wire/frames.ts";
@@ -150,6 +151,24 @@ test("IndirectProbes.receive relays a probe towards the peer that sent the targe
   assert.equal(north.receivedOf("probeRequest")[0]?.hops, 2);
   north.send(signedReply(nonce, SOUTH));
   assert.ok(south.receivedOf("probeReply")[0]!.signature.length > 0);
+});
+
+test("IndirectProbes.receive forwards 250 probes at once to another relay, and then 50 per second", () => {
+  const { east, west, north, log } = connectWestAndNorth();
+  const south = east.accept(SOUTH).greet();
+  west.fail();
+  log.beacon += 1n;
+  north.send({ kind: "heads", heads: [log.signed()] });
+  const countForwarded = (probeCount: number): number => {
+    for (let sent = 0; sent < probeCount; sent += 1)
+      south.send({ kind: "probeRequest", nonce: randomBytes(16), target: WEST, asker: SOUTH, hops: 3 });
+    return north.receivedOf("probeRequest").filter(({ asker }) => asker === SOUTH).length;
+  };
+  assert.equal(countForwarded(300), 250);
+  const answers = south.receivedOf("probeReply");
+  assert.equal(answers.filter(({ signature }) => signature.length === 0).length, 50);
+  east.advance(1_000);
+  assert.equal(countForwarded(100), 50);
 });
 
 test("IndirectProbes.schedule probes a peer that has returned while an earlier probe was running", () => {
