@@ -4,18 +4,22 @@ import { clusterNames, type SimulationOptions } from "../../test/sim/simulation.
 import { percentile } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
 
-/** The times of "Slower cases" in the manual's rules, and that of a full mesh. */
-const MAX_SECONDS = { mesh: 5, hubs: 20, overlay: 22 };
+const MAX_SECONDS = { mesh: 5, hubs: 20, overlay: 6 };
 
-/** Lets each region fail in a new set, and prints when the last survivor has found each of its clusters unreachable. */
+/**
+ * Lets each region fail in a new set, and prints when the last survivor has found each of its clusters unreachable. The simulator
+ * throws an error if a session ends because of a rate limit.
+ * @param isOnce whether only the first region fails, after a shorter start
+ */
 export function measureLostRegion(
   count: number,
   hubCount: number,
   options: Partial<SimulationOptions>,
+  isOnce = false,
 ): void {
   const hubs = hubCount > 0 && { hubs: clusterNames(hubCount) };
-  const results = Array.from({ length: REGION_COUNT }, (_, region) =>
-    loseRegion(count, region, { ...options, ...hubs }),
+  const results = Array.from({ length: isOnce ? 1 : REGION_COUNT }, (_, region) =>
+    loseRegion(count, region, { ...options, ...hubs, hasShortStart: isOnce }),
   );
   const seconds = results.flatMap(({ tookMs }) => tookMs).map((ms) => ms / 1_000);
   const [p50, p90] = [0.5, 0.9].map((rank) => percentile(seconds, rank).toFixed(1));

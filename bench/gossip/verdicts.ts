@@ -26,6 +26,7 @@ import { allowedBeside, loadRelease } from "./released-program.ts";
 //   --clusters 16      measures only silent deaths, in a set of this size
 //   --hubs 3           with --clusters: the set has this many hubs
 //   --region           with --clusters: one of three regions fails at once
+//   --once             with --region: makes one run instead of three, for large sets
 //   --deaths 5         clusters that fail in a set without a full mesh, default 20
 //   --overlay 32       measures only false demotions, in an overlay of this size
 //   --rtt 250          round trip in ms, default 100
@@ -51,6 +52,7 @@ const { values } = parseArgs({
     clusters: { type: "string" },
     hubs: { type: "string" },
     region: { type: "boolean", default: false },
+    once: { type: "boolean", default: false },
     deaths: { type: "string", default: "20" },
     overlay: { type: "string" },
     rtt: { type: "string", default: "100" },
@@ -284,7 +286,7 @@ if (values.beside !== undefined) {
 } else if (values.clusters !== undefined) {
   const count = integer("--clusters", values.clusters, 2, 1_000);
   const hubCount = integer("--hubs", values.hubs ?? "0", 0, count - 1);
-  if (values.region) measureLostRegion(count, hubCount, optionsOf(count, 0));
+  if (values.region) measureLostRegion(count, hubCount, optionsOf(count, 0), values.once);
   else measureSilentDeaths(count, hubCount);
 } else {
   measureMistakes();

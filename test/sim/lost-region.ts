@@ -13,8 +13,13 @@ export interface RegionLoss {
   readonly falseDemotions: number;
 }
 
+export interface RegionLossOptions extends Partial<SimulationOptions> {
+  /** If true, the surviving clusters change no export before the failure. That saves two thirds of the CPU time of the start. */
+  readonly hasShortStart?: boolean;
+}
+
 /** Starts a set, and lets all clusters of one region fail silently at the same moment. Consecutive clusters are in different regions. */
-export function loseRegion(count: number, region: number, options: Partial<SimulationOptions>): RegionLoss {
+export function loseRegion(count: number, region: number, options: RegionLossOptions): RegionLoss {
   const regionOf = (name: string): string => `region-${Number(name.slice(1)) % REGION_COUNT}`;
   const set = startIdleSet(count, { ...options, regionOf, seedsOf: () => [] }, CONNECTED_MS);
   const names = set.clusters.map(({ name }) => name);
@@ -22,7 +27,7 @@ export function loseRegion(count: number, region: number, options: Partial<Simul
   const survivors = names.filter((name) => !lost.includes(name));
   // A second relayed head proves that a cluster is alive. Changes bring it a minute sooner than beacons do.
   for (const service of ["shop/cart", "shop/orders"]) {
-    for (const cluster of set.clusters) set.change(cluster, service);
+    for (const name of options.hasShortStart ? lost : names) set.change(set.cluster(name), service);
     set.advance(STEP_MS);
   }
   set.advance(FAILURE_MS - set.timeline.nowMs);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeFrame } from "../../src/wire/encode-frame.ts";
 import { signReport } from "../gossip/reports.ts";
-import { detectionTimes, silentDeath, startIdleSet } from "./detection.ts";
+import { demotionTimes, detectionTimes, silentDeath, startIdleSet } from "./detection.ts";
 import type { Fault } from "./faults/faults.ts";
 import { MaliciousMember } from "./faults/malicious-member.ts";
 import { clusterNames, type Simulation, type SimulationOptions, SMALL_OVERLAY } from "./simulation.ts";
@@ -100,6 +100,18 @@ for (const [topology, hubs, attacker] of [
     assert.deepEqual(demotionsOf(set), []);
   });
 }
+
+test("a malicious member does not demote a paused cluster whose region is failing", () => {
+  const set = startOverlay();
+  const othersOfRegion = ["c0000", "c0010"];
+  for (const name of othersOfRegion) for (const fault of silentDeath(name, FOREVER_MS)) set.inject(fault);
+  set.advance(8_000);
+  for (const name of othersOfRegion) assert.equal(demotionTimes(set, name, 0).size, NAMES.length - 2);
+  slanderFrom(set, "c0009");
+  set.inject({ atMs: 0, kind: "stop", a: TARGET, forMs: 3_000 });
+  set.advance(10_000);
+  assert.deepEqual(demotionsOf(set, othersOfRegion), []);
+});
 
 test("three neighbours that lose their links to a cluster do not demote it, even with a malicious fourth", () => {
   const set = startOverlay();

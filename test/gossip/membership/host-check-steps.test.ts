@@ -85,6 +85,15 @@ test("HostChecks ends a check after 3 s, at an acknowledgement or a message, and
   );
 });
 
+test("HostChecks ends a check after 5 s without a full mesh", () => {
+  const scene = new CheckScene();
+  scene.wantedSessions.isMesh = false;
+  scene.connect({ link: 1 });
+  scene.after(1_000);
+  scene.checks.heartbeatLate(WEST);
+  assert.equal(scene.polled(9_000).length, 45);
+});
+
 test("HostChecks starts no check of an unknown, undialable or recently heard peer, or without fast detection", () => {
   const scenes = [
     new CheckScene(),
