@@ -1,5 +1,37 @@
+import type { ProblemCode } from "../model/problems.ts";
 import { listText } from "../text/printable.ts";
 import type { ImportFacts } from "./facts.ts";
+import type { Problem } from "./problem.ts";
+
+/** While one of these problems lasts, the daemon decides where traffic should go, but writes no EndpointSlices. */
+const WRITE_OUTAGES: ReadonlySet<string> = new Set<ProblemCode>(["ApiUnavailable", "NoSequencer"]);
+/** These problems mean that the objects of one service differ from what the daemon has decided. */
+const FAILED_WRITES: ReadonlySet<string> = new Set<ProblemCode>([
+  "ImportRefused",
+  "WrongEndpoints",
+  "EndpointsMissing",
+]);
+
+/** Finds the problem that stops all writes to the Kubernetes API. A write that only waits in a queue causes no such problem. */
+export function findWriteOutage(problems: readonly Problem[]): Problem | undefined {
+  return problems.find(({ code }) => WRITE_OUTAGES.has(code));
+}
+
+/** The warning for each report about traffic. @returns undefined if the daemon can write */
+export function describeWriteOutage(problems: readonly Problem[]): string | undefined {
+  const outage = findWriteOutage(problems);
+  if (outage === undefined) return undefined;
+  return `The daemon cannot write to Kubernetes (${outage.code}), so changes of endpoints are not written. ClusterSet IPs and attached Services may lead to outdated endpoints`;
+}
+
+/** Whether the objects of at least one of the services are known not to follow the daemon's decisions. */
+export function hasFailedWrites(services: readonly string[], problems: readonly Problem[]): boolean {
+  const names = new Set<string | undefined>(services);
+  return (
+    findWriteOutage(problems) !== undefined ||
+    problems.some(({ code, service }) => FAILED_WRITES.has(code) && names.has(service))
+  );
+}
 
 /** Describes why the objects of an import differ from the plan, and whether that keeps drained pods or a former primary in use. */
 export function unwrittenText({ refusal, drainedInUse, waitingPrimary }: ImportFacts): string | undefined {

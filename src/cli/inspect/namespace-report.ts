@@ -179,7 +179,7 @@ function importProblems(view: ImportView): readonly ObjectProblem[] {
   if (view.isDeclared) {
     const { severity } = PROBLEMS.OtherController;
     const message =
-      "A chart or another tool has declared it. Clients are not affected, but it shows no address and no conditions";
+      "A chart or another tool has declared it. Clients do not need it, but it has no address and no conditions, so it does not show whether the service works";
     return [{ severity, code: "OtherController", kind: "ServiceImport", object: view.name, message }];
   }
   return problemsOf("ServiceImport", view, ({ type, status, reason }) => {

@@ -1,4 +1,5 @@
 import type { CellMark } from "../../http/status/service-cells.ts";
+import { namesText } from "../../problems/incident-text.ts";
 import type { Line } from "../common/printer.ts";
 import { MARKS } from "../common/text.ts";
 import type { ServiceRow, ServiceState } from "./service-rows.ts";
@@ -111,9 +112,13 @@ function cellTexts({ exporters, notImportedIn = [] }: ServiceRow): ReadonlyMap<s
 }
 
 /** That a service without working endpoints has no standby goes without saying. */
-function noteOf({ state, standby }: ServiceRow): string {
+function noteOf({ state, standby, notWrittenIn }: ServiceRow): string {
   const hasFailed = state === "noEndpoints" || state === "failing";
-  const parts = [STATE_TEXTS[state], standby === "none" && !hasFailed && "no standby"];
+  const parts = [
+    STATE_TEXTS[state],
+    notWrittenIn && `not written in ${namesText(notWrittenIn)}`,
+    standby === "none" && !hasFailed && "no standby",
+  ];
   return parts.filter(Boolean).join(", ") || "normal";
 }
 

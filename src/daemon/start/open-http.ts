@@ -13,6 +13,7 @@ import {
   gatherStatus,
   listOwnProblems,
   whyNotImported,
+  whyUnwritten,
 } from "../facts/status-facts.ts";
 import { ProblemLog } from "../logging/problem-log.ts";
 
@@ -47,15 +48,17 @@ export async function openHttp(
           region: new Set(),
           zone: new Set(),
         },
-      whatIf: async (losses, client, withUsage) =>
-        started.pipeline === undefined
-          ? forecastOf(new Map())
-          : started.pipeline.resolver.forecaster.forecast(
-              losses,
-              client,
-              (service) => started.kubernetes?.controllers?.attached.services.of(service) ?? [],
-              withUsage,
-            ),
+      async whatIf(losses, client, withUsage) {
+        if (started.pipeline === undefined) return forecastOf(new Map());
+        const forecast = await started.pipeline.resolver.forecaster.forecast(
+          losses,
+          client,
+          (service) => started.kubernetes?.controllers?.attached.services.of(service) ?? [],
+          withUsage,
+        );
+        const unwritten = whyUnwritten(started);
+        return unwritten ? { ...forecast, warnings: [unwritten, ...(forecast.warnings ?? [])] } : forecast;
+      },
       whatIfPaused: async (client) => started.pipeline?.resolver.forecaster.forecastPause(client),
       whatIfPromoted: (service, to) =>
         started.pipeline?.resolver.forecaster.forecastPromotion(

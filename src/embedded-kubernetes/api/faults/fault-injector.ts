@@ -130,6 +130,7 @@ export class FaultInjector {
 function isMatch(match: FaultMatch, request: ApiRequest): boolean {
   const { target } = request;
   if (match.path && !match.path.test(request.message.url ?? "")) return false;
+  if (match.userAgent && match.userAgent !== request.message.headers["user-agent"]) return false;
   const { verbs, resource, subresource, namespace, name } = match;
   if (!verbs && !resource && !subresource && !namespace && !name) return true;
   if (!target) return false;
