@@ -28,7 +28,7 @@ export function findProblems(
   const problems = [
     ...runRecordedDetectors(facts),
     ...pauseProblems(facts),
-    ...facts.seeds.flatMap((seed) => seedProblems(seed, facts.members)),
+    ...facts.seeds.flatMap((seed) => seedProblems(seed, facts)),
     ...(facts.clusterWarnings ?? []).map(({ reason, object, message, ...fields }) =>
       problemOf(reason, object, message, fields),
     ),

@@ -1,4 +1,5 @@
 import { byText } from "../../model/names.ts";
+import { neverConnectedText } from "../../problems/incident-text.ts";
 import { lacksPermission } from "../../setup/api-error.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
@@ -62,6 +63,7 @@ export const command: Command = defineCommand({
       return [
         ...(services.length === 0 ? [] : serviceTable(services, clusters, width, output.isWide)),
         ...errors,
+        ...neverConnectedLines(views, clusters),
         summaryLine(health, all, clusters.length),
         ...nextLine(session, answers, services, namespace),
       ];
@@ -107,6 +109,17 @@ async function readAll(
 async function checkNamespace(session: Session, namespace: string): Promise<void> {
   const reasons = await session.mapContexts((context) => whyNoNamespace(session.kubectl(context), namespace));
   if (!reasons.includes(undefined)) throw usageError(reasons[0]!);
+}
+
+/** Names the members that have no column, because they have not connected to any of the contexts. */
+function neverConnectedLines(
+  views: readonly ClusterServices[],
+  clusters: readonly string[],
+): readonly string[] {
+  const missing = views
+    .flatMap(({ neverConnected }) => neverConnected)
+    .filter(({ cluster }) => !clusters.includes(cluster));
+  return missing.length === 0 ? [] : [`- ${neverConnectedText(missing)}`];
 }
 
 function summaryLine(health: Health, all: readonly ServiceRow[], clusterCount: number): string {

@@ -57,7 +57,8 @@ export async function openHttp(
           withUsage,
         );
         const unwritten = whyUnwritten(started);
-        return unwritten ? { ...forecast, warnings: [unwritten, ...(forecast.warnings ?? [])] } : forecast;
+        if (forecast === undefined || unwritten === undefined) return forecast;
+        return { ...forecast, warnings: [unwritten, ...(forecast.warnings ?? [])] };
       },
       whatIfPaused: async (client) => started.pipeline?.resolver.forecaster.forecastPause(client),
       whatIfPromoted: (service, to) =>

@@ -3,10 +3,11 @@ import { table } from "../../text/safe-text.ts";
 import type { buildStatus } from "./status.ts";
 
 export type StatusDocument = ReturnType<typeof buildStatus>;
+export type NeverConnected = NonNullable<StatusDocument["neverConnected"]>[number];
 
 /** Summary with one line for each problem, peer, export and import. The JSON form has more fields. */
 export function statusText(
-  { self, problems, peers, exports, attached }: StatusDocument,
+  { self, problems, peers, neverConnected, exports, attached }: StatusDocument,
   importRows: readonly (readonly string[])[],
 ): string {
   const writer = self.sequencer ? "this replica writes" : `${self.replica.sequencer ?? "no replica"} writes`;
@@ -27,6 +28,7 @@ export function statusText(
         cause,
       ]),
     ),
+    ...(neverConnected ? section("Never connected", neverConnected.map(neverConnectedRow)) : []),
     ...section(
       "Exports",
       exports.map(({ service, valid, ackedBy, peers: count, message }) => [
@@ -40,6 +42,18 @@ export function statusText(
     ...(attached.length === 0 ? [] : section("Attached Services", attached.map(attachmentCells))),
     "",
   ].join("\n");
+}
+
+/** The result of this daemon's attempts to connect to a member that has never connected. */
+export function attemptsText({ addresses, lastError }: NeverConnected): string {
+  if (lastError !== undefined) return `Last attempt, at ${lastError.address}: ${lastError.message}`;
+  return addresses.length > 0
+    ? "The first attempt has no result yet"
+    : "Its ClusterSetMember has no address, so it must open the connection";
+}
+
+function neverConnectedRow(member: NeverConnected): readonly string[] {
+  return [member.cluster, attemptsText(member)];
 }
 
 export function importRow({

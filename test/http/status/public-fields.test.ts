@@ -114,6 +114,9 @@ async function getStatus(extra: object = {}): Promise<Json> {
   const status: StatusFacts = facts({
     self: { ...SELF, replica: { ...REPLICA, ...extra }, ...extra },
     members: [member("east", { self: true }), member("west", { path: { ...PATH, ...extra } })],
+    neverConnected: [
+      { cluster: "north", addresses: [], problem: { address: "", message: "", atMs: NOW_MS }, ...extra },
+    ],
     exports: [{ ...EXPORT, ...extra }],
     imports: [{ imported: imported("shop/cart") }],
     attached: [{ ...ATTACHMENT, ...extra }],

@@ -34,19 +34,20 @@ const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
 const MAX_COLUMNS_WITH_TEXT = 3;
 
 /** @param {{ overview: Overview }} props */
-export function Clusters({ overview: { self, peers, nowMs } }) {
+export function Clusters({ overview: { self, peers, neverConnected = [], nowMs } }) {
   const rows = peers.map((peer) => ({ ...peer, level: LEVELS[peer.verdict] })).sort(byLevel);
   const reachable = peers.filter(({ verdict }) => verdict === "connected" || verdict === "relayed");
   const members = peers.filter(({ verdict }) => verdict !== "left" && verdict !== "revoked");
+  const count = members.length + neverConnected.length;
   return h(
     Card,
     {
       id: "clusters",
       title: "Clusters",
       aside: note(
-        members.length === 0
+        count === 0
           ? "no other members"
-          : `${reachable.length} of ${members.length} ${members.length === 1 ? "peer" : "peers"} reachable`,
+          : `${reachable.length} of ${count} ${count === 1 ? "peer" : "peers"} reachable`,
       ),
     },
     h(
@@ -60,6 +61,7 @@ export function Clusters({ overview: { self, peers, nowMs } }) {
           "tbody",
           null,
           [self, ...rows].map((member) => clusterRow(member, nowMs)),
+          neverConnected.map(neverConnectedRow),
         ),
       ),
     ),
@@ -91,6 +93,17 @@ function clusterRow(member, nowMs) {
       { "data-label": "Certificate" },
       certificateNotAfter === undefined ? "–" : timeLeft(Date.parse(certificateNotAfter) - nowMs),
     ),
+  );
+}
+
+/** @param {NonNullable<Overview["neverConnected"]>[number]} member */
+function neverConnectedRow({ cluster, lastError }) {
+  const state = badge(lastError ? "warning" : "info", "never connected");
+  return h(
+    "tr",
+    { key: cluster },
+    h("th", { scope: "row" }, cluster),
+    h("td", { colSpan: 4 }, state, lastError && note(lastError.message)),
   );
 }
 
