@@ -1,3 +1,4 @@
+import type { ClusterId } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
 import type { LogId } from "../../wire/frames.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -35,7 +36,7 @@ export class Violations {
     log: LogId | undefined,
     reason: ProblemCode,
     message: string,
-    origin?: string,
+    origin?: ClusterId,
   ): void {
     const isFaultOfOrigin = log !== undefined && !CAUSED_BY_SENDER.has(reason);
     this.#refusals.add(isFaultOfOrigin ? log.origin : session.cluster, reason, message, origin);

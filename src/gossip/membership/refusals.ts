@@ -44,7 +44,7 @@ export class Refusals {
    * @param message may contain text that the peer chose
    * @param atMs wall clock
    */
-  add(reason: ProblemCode, message: string, atMs: number, origin?: string): void {
+  add(reason: ProblemCode, message: string, atMs: number, origin?: ClusterId): void {
     const refusal = { reason, message: toPrintable(message), atMs, ...(origin && { origin }) };
     this.#last = refusal;
     const count = this.#counts.get(reason);
@@ -58,6 +58,9 @@ export class Refusals {
 const LOGGED_EVERY_MS = 60_000;
 /** Maximum number of entries in `#loggedAtMs`. A full map is cleared, so some refusals are then logged again too early. */
 const LOGGED_MAX_COUNT = 4_096;
+
+/** The refusal of a relayed head ends if it does not recur during this many requests for that head. */
+const REQUESTS_UNTIL_EXPIRY = 3;
 
 /** Records each refusal in the {@link Refusals} of its cluster, and logs refusals at a limited rate. */
 export class RefusalLog {
@@ -78,7 +81,7 @@ export class RefusalLog {
     this.#membership = membership;
   }
 
-  add(cluster: ClusterId, reason: ProblemCode, message: string, origin?: string): void {
+  add(cluster: ClusterId, reason: ProblemCode, message: string, origin?: ClusterId): void {
     const refusals =
       cluster === this.#self ? this.own : (this.#membership.get(cluster)?.refusals ?? this.unidentified);
     refusals.add(reason, message, this.#context.wallMs, origin);
@@ -89,6 +92,21 @@ export class RefusalLog {
     if (!this.#membership.get(cluster)?.refusals.clear(reasons)) return;
     for (const reason of reasons) this.#loggedAtMs.delete(`${cluster} ${reason}`);
     this.#context.outbox.add({ kind: "membersChanged" });
+  }
+
+  /**
+   * Removes the refusals of relayed data whose cause is gone: the origin of the data is connected now, or the peer no longer has
+   * that data. If the origin is not a member, its head is requested every `searchMs`, so a lasting refusal recurs.
+   */
+  expireRelayed(): void {
+    const { wallMs, limits } = this.#context;
+    for (const { cluster, refusals } of this.#membership.all)
+      for (const { reason, origin, atMs } of refusals.latest.values()) {
+        const isRelayed = origin !== undefined && origin !== cluster && origin !== this.#self;
+        if (!isRelayed || wallMs - atMs <= REQUESTS_UNTIL_EXPIRY * limits.searchMs) continue;
+        const member = this.#membership.get(origin);
+        if (member === undefined || member.state === "connected") this.clear(cluster, new Set([reason]));
+      }
   }
 
   addUnidentified(address: string, reason: ProblemCode, message: string): void {

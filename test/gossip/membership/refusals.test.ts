@@ -41,11 +41,11 @@ for (const [kind, cluster, hello] of [
 test("Refusals counts a limited number of reasons, and clear keeps the counts and the newest other refusal", () => {
   const refusals = new Refusals(3);
   const reasons = ["WrongCluster", "BadSignature", "HeadInvalid", "BadSignature", "BadCertificate"] as const;
-  for (const [atMs, reason] of reasons.entries()) refusals.add(reason, "text", atMs, "north");
+  for (const [atMs, reason] of reasons.entries()) refusals.add(reason, "text", atMs, NORTH);
   assert.equal(refusals.clear(new Set(["other"])), false);
   assert.equal(refusals.last?.reason, "BadCertificate");
   assert.equal(refusals.clear(new Set(["HeadInvalid"])), true);
-  assert.deepEqual(refusals.last, { reason: "BadSignature", message: "text", atMs: 3, origin: "north" });
+  assert.deepEqual(refusals.last, { reason: "BadSignature", message: "text", atMs: 3, origin: NORTH });
   assert.deepEqual([...refusals.counts.values()], [1, 2, 1]);
 });
 

@@ -35,7 +35,7 @@ function relayUntrusted(topology: TopologyPreset, policy: Partial<MemberPolicy> 
   };
   assert.equal(relay(), true);
   const report = () => [east.member(NORTH).lastRefusal?.reason, east.member(NORTH).otherTeams];
-  return { east, relay, report };
+  return { east, north, relay, report };
 }
 
 test("in a team, the relayed head of another team is no refusal, and is requested again only when the CAs change", () => {
@@ -61,6 +61,17 @@ for (const [where, topology, policy] of REFUSED)
     assert.equal(relay(), true);
     assert.deepEqual(report(), ["CertificateUnknown", undefined]);
   });
+
+test("the refusal of a relayed head lasts while the relay has that head, and ends soon afterwards", () => {
+  const { east, north, relay, report } = relayUntrusted({ kind: "auto" });
+  for (let request = 0; request < 10; request += 1) {
+    advanceAlive(east, [north], 5_000);
+    assert.deepEqual(report(), ["CertificateUnknown", undefined]);
+    assert.equal(relay(), true);
+  }
+  advanceAlive(east, [north], 17_000);
+  assert.deepEqual(report(), [undefined, undefined]);
+});
 
 test("a team that gets a member besides its centres reports the other teams as refused again", () => {
   const { east, relay, report } = relayUntrusted(TEAM);

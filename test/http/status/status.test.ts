@@ -101,7 +101,7 @@ test("buildStatus omits a refusal after ten minutes", () => {
 test("buildStatus omits the refusal of a relayed head once its origin is connected", () => {
   const message = 'The certificate that signed the head of "north" was not received, or is not trusted';
   const relay = member("west", {
-    lastRefusal: { reason: "CertificateUnknown", message, atMs: NOW_MS, origin: "north" },
+    lastRefusal: { reason: "CertificateUnknown", message, atMs: NOW_MS, origin: parseClusterId("north") },
   });
   const codesWith = (...others: StatusFacts["members"]) =>
     buildStatus(facts({ members: [relay, ...others] })).problems.map(({ code }) => code);
