@@ -5,16 +5,10 @@ import { forecastOf } from "../../resolve/forecast/forecast.ts";
 import { toBindAddress } from "../bind-address.ts";
 import type { DaemonContext } from "../context.ts";
 import { gatherCounters } from "../facts/counter-facts.ts";
+import { explainService, whyNotImported, whyUnwritten } from "../facts/explain-service.ts";
 import { findReadinessNotes, findReasonsNotReady } from "../facts/readiness.ts";
 import type { Started } from "../facts/started.ts";
-import {
-  explainService,
-  gatherGauges,
-  gatherStatus,
-  listOwnProblems,
-  whyNotImported,
-  whyUnwritten,
-} from "../facts/status-facts.ts";
+import { gatherGauges, gatherStatus, listOwnProblems } from "../facts/status-facts.ts";
 import { ProblemLog } from "../logging/problem-log.ts";
 
 const PROBLEM_CHECK_INTERVAL_MS = 5_000;

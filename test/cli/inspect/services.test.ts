@@ -57,7 +57,9 @@ test("mergeServices names a cluster that lacks the namespace, and one that does 
 
 test("readServices marks the pods of a cluster without news as old, and never calls that normal", () => {
   const members = [member(EAST, { self: true }), member(NORTH), member(WEST, { verdict: "restarting" })];
-  const row = rowOf(statusOf(EAST, [], { members, api: { ...facts().api, available: false } }));
+  const row = rowOf(
+    statusOf(EAST, [], { members, api: { ...facts().api, available: false, downSeconds: 1 } }),
+  );
   assert.deepEqual(marksOf(row), { east: "old", north: "", west: "old" });
   assert.equal(row.state, "degraded");
 });

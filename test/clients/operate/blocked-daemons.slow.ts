@@ -115,6 +115,9 @@ test("the reports about traffic say so while a daemon cannot reach its API serve
     );
     await expectCommand("services --context west", 2, /^shop\/cart .*not written in west/m);
     await expectCommand("whatif north --context west", 0, /^! west/, unwritten);
+    await expectCommand(`drain north ${CONTEXTS} --dry-run`, 0, unwritten);
+    await expectCommand(`undrain north ${CONTEXTS}`, 0, /^! west: north is not drained/m, unwritten);
+    await expectCommand(`game-day north ${CONTEXTS} --only drain`, 0, unwritten);
     assert.partialDeepStrictEqual((await readPage(west)).services, [
       { level: "warning", state: "Not written" },
     ]);

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { explainService } from "../../../../src/daemon/facts/explain-service.ts";
 import type { Started } from "../../../../src/daemon/facts/started.ts";
-import { explainService, gatherStatus } from "../../../../src/daemon/facts/status-facts.ts";
+import { gatherStatus } from "../../../../src/daemon/facts/status-facts.ts";
 import { parseServiceName } from "../../../../src/model/names.ts";
 import { PROBLEMS } from "../../../../src/model/problems.ts";
 import { findProblems } from "../../../../src/problems/find-problems.ts";

@@ -1,0 +1,89 @@
+import { namespaceOf, type ServiceName } from "../../model/names.ts";
+import { describeWriteOutage, unwrittenText } from "../../problems/unwritten-text.ts";
+import { pausedChecksText } from "../../resolve/forecast/pause-forecast.ts";
+import { attachmentLine } from "../../resolve/report/attachment-report.ts";
+import { type Explanation, explain, type NetworkFacts } from "../../resolve/report/explain.ts";
+import { withListedPods } from "../../resolve/report/listed-pods.ts";
+import { ownPolicyOf } from "./own-policy.ts";
+import type { Started } from "./started.ts";
+import { listOwnProblems } from "./status-facts.ts";
+
+/** Why this cluster's daemon cannot write any endpoints. @returns undefined if it can */
+export function whyUnwritten(started: Started): string | undefined {
+  return describeWriteOutage(listOwnProblems(started));
+}
+
+/** @returns undefined if neither an import nor an attached Service with endpoints has this name */
+export function explainService(started: Started, service: ServiceName): Explanation | undefined {
+  const explanation = explainDecisions(started, service);
+  const unwritten = whyUnwritten(started);
+  return explanation && { ...explanation, ...(unwritten && { unwritten }) };
+}
+
+function explainDecisions(started: Started, service: ServiceName): Explanation | undefined {
+  const { pipeline } = started;
+  if (pipeline === undefined) return undefined;
+  const imported = pipeline.resolver.table.get(service);
+  const attached = started.kubernetes?.controllers?.attached;
+  const network: NetworkFacts = {
+    pathTo: (cluster) => pipeline.pathTo(cluster),
+    translations: pipeline.grants.translations,
+    dataPlane: started.kubernetes?.local.dataPlane.traits,
+  };
+  if (imported === undefined) return attached?.explain(service, network);
+  const facts = started.kubernetes?.importFacts(imported);
+  const refusal = facts && unwrittenText(facts);
+  const differences = (started.kubernetes?.controllers?.imports.sliceCheck.warnings() ?? []).flatMap(
+    (each) => (each.service === service ? each.message : []),
+  );
+  const source = imported.failover?.source;
+  const policies = started.kubernetes?.informers.policies;
+  const policy =
+    source?.kind === "policy" ? policies?.get(`${namespaceOf(service)}/${source.name}`) : undefined;
+  const explanation = explain(imported, {
+    attached: attached?.reportsAbout(service) ?? [],
+    termProgress: imported.terms && started.kubernetes?.termProgress(imported),
+    apiErrors: [...(refusal === undefined ? [] : [refusal]), ...differences],
+    pausedChecks:
+      pipeline.resolver.pause && pausedChecksText(pipeline.resolver.forecaster.checkEffectsOf(service)),
+    notGranted: explainMissingGrants(started, service),
+    xds: started.sockets?.xds?.explain(imported) ?? [],
+    srvAnswers: started.dns?.server.srvAnswersOf(service) ?? [],
+    hasServiceEntries: started.config.istio.serviceEntries === "write",
+    ...network,
+    coverageOf: (cluster) =>
+      cluster === started.cluster && pipeline.health.viewOfOwnPods() === undefined
+        ? undefined
+        : pipeline.health.coverageOf(service, cluster),
+    brokenZones: (started.dns?.forwardingChecks ?? []).flatMap(({ result }) =>
+      result.state === "broken" ? [result.zone] : [],
+    ),
+  });
+  const views = attached?.allPodsViewsOf(service) ?? [];
+  return {
+    ...withListedPods(explanation, views),
+    ownPolicy: ownPolicyOf(imported, policy),
+    ...(facts?.sidecarsMayStay && { sidecarsMayStay: true }),
+  };
+}
+
+export function whyNotImported(started: Started, service: ServiceName): string {
+  const report = started.kubernetes?.controllers?.attached.reportOf(service);
+  if (report !== undefined && report.import !== service)
+    return `${attachmentLine(report)}: ${report.problems[0]?.message}`;
+  const notGranted = explainMissingGrants(started, service);
+  if (notGranted.length > 0) return notGranted.join("\n");
+  const invalid = started.kubernetes?.controllers?.exportStatus
+    .facts()
+    .find((fact) => fact.service === service && !fact.valid);
+  const because = invalid && `; the ServiceExport in this cluster is not valid: ${invalid.message}`;
+  return `No cluster exports a service ${service}${because ?? ""}`;
+}
+
+/** The commands read these lines: see `parseRefusedExports`. */
+function explainMissingGrants({ pipeline }: Started, service: ServiceName): readonly string[] {
+  const excluded = pipeline?.grants.excludedFrom(service) ?? [];
+  return excluded.map(
+    ({ cluster, because }) => `${cluster} exports it, but is not allowed to in this cluster: ${because}`,
+  );
+}
