@@ -49,8 +49,12 @@ const OUTAGES: Readonly<Record<string, Partial<StatusFacts>>> = {
 for (const [code, outage] of Object.entries(OUTAGES))
   test(`explain, services, status and the page say that endpoints are not written during ${code}`, async () => {
     await using _ = await daemonWith(() => outage);
-    const cause = new RegExp(`cannot write to Kubernetes \\(${code}\\)`);
-    await expectCommand("explain shop/cart", 1, /^! east/, cause, /should go to east, west/, /Next, /);
+    const explained = await expectCommand("explain shop/cart", 1, /^! east/, /should go to east, west/);
+    assert.match(
+      explained,
+      new RegExp(`! The daemon cannot write to Kubernetes.*\\n.*The cause is ${code}.*\\n.*Next, `),
+    );
+    assert.doesNotMatch(explained, /PROBLEM/);
     await expectCommand("services --only not-normal", 2, /^shop\/cart .*! warning, not written in east/m);
     await expectCommand("status --services", 2, /shop\/cart .*\(not written\)/);
     const { services } = await buildOverview(
