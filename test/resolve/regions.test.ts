@@ -3,8 +3,10 @@ import { test } from "node:test";
 import { DEFAULT_RULES, type FailoverRules } from "../../src/model/failover.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { Location } from "../../src/model/location.ts";
+import { parseServiceName } from "../../src/model/names.ts";
 import type { ServiceExportState, ServiceRecord } from "../../src/model/record.ts";
 import { importProblems } from "../../src/problems/service-problems.ts";
+import { attachImport } from "../../src/resolve/attach/attach-import.ts";
 import { consequenceOf } from "../../src/resolve/forecast/loss-forecast.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
 import { explanationText } from "../../src/resolve/report/explain-text.ts";
@@ -16,9 +18,11 @@ import {
   warningsForLosses,
 } from "../../src/resolve/report/losses.ts";
 import { reportPolicy } from "../../src/resolve/report/policy-status.ts";
+import { reportAttachment } from "../../src/resolve/report/report-attachment.ts";
 import { trafficOf } from "../../src/resolve/report/traffic.ts";
 import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts";
 import { splitText } from "../../src/resolve/traffic/shares.ts";
+import { cart, NO_SELECTOR } from "./attach/fixture.ts";
 import {
   EAST,
   makeEndpoint,
@@ -261,6 +265,31 @@ test("reports give the shares of the hints, and name the clients that ignore hin
   for (const text of [trafficOf(imported).because, explained])
     assert.match(text, /xDS, Istio's ServiceEntries and outside clients ignore them, and gateways may too/);
   assert.match(explained, /10\.3\.0\.1 \(c\) {2}chosen: only for clients that ignore topology hints/);
+});
+
+test("the report of an attached Service notes that gateways may ignore its hints, which is no problem", () => {
+  const imported = resolve(
+    podsIn([
+      ["a", "b"],
+      ["c", "c"],
+    ]),
+    { nodeZones: ["a", "b"] },
+  );
+  const reportOf = (more: object) => {
+    const attached = cart({ service: parseServiceName("shop/cart-all"), ...NO_SELECTOR, ...more });
+    return reportAttachment(
+      attached.service,
+      attached.request,
+      imported,
+      attachImport(attached, imported, EAST),
+    );
+  };
+  const report = reportOf(CLOSE);
+  assert.deepEqual(
+    [splitText(report), report.notes, report.problems],
+    ["east", ["Topology hints prefer near pods, but gateways may ignore them"], []],
+  );
+  assert.equal(reportOf({}).notes, undefined);
 });
 
 /** The error of a forecast, or the clusters that remain and its warnings. All pods are in zone 0. */
