@@ -64,6 +64,17 @@ export class Requests implements Disposable {
     return Date.now();
   }
 
+  /** Waits until the latest requests of all flows have failed. */
+  async untilFailing(): Promise<void> {
+    await untilPasses("failed requests", async () => {
+      for (const flow of Object.keys(this.#flows)) {
+        const last = this.#since(0, flow).slice(-STEADY_COUNT);
+        const clusters = last.flatMap(({ cluster }) => cluster ?? []);
+        assert.ok(last.length === STEADY_COUNT && clusters.length === 0, `${flow}: ${clusters.join(", ")}`);
+      }
+    });
+  }
+
   /** The clusters that have responded to a flow, one for each request. */
   clustersSince(sinceMs: number, flow: string): readonly string[] {
     return this.#since(sinceMs, flow).flatMap(({ cluster }) => cluster ?? []);
