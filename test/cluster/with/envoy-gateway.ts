@@ -1,5 +1,5 @@
 /** Installs Envoy Gateway by its own Helm chart. Its controller and its Envoy run as pods, so they reach only the test's networks. */
-import { chmodSync, cpSync, mkdirSync } from "node:fs";
+import { chmodSync, cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { findHelm } from "../../clients/charts/helm.ts";
 import { run } from "../commands.ts";
@@ -43,10 +43,11 @@ function addProgramImage(name: string, program: string, libraries: readonly stri
   const layer = join(images, name);
   cpSync(program, join(layer, "bin", name));
   for (const library of libraries) cpSync(library, join(layer, library), { dereference: true });
-  // Envoy needs shared memory, and the stand-in for the kubelet mounts no /dev/shm.
+  // Envoy needs /dev/shm for shared memory, and /dev/stdout for its access log. The stand-in for the kubelet provides neither.
   const sharedMemory = join(layer, "dev/shm");
   mkdirSync(sharedMemory, { recursive: true });
   chmodSync(sharedMemory, 0o777);
+  symlinkSync("null", join(layer, "dev/stdout"));
   addImage(images, name, { Layers: [layer], User: "65532:65532", Entrypoint: [name], Env: ["PATH=/bin"] });
 }
 
