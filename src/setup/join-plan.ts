@@ -1,4 +1,5 @@
 import { timestamp } from "../kubernetes/objects/conditions.ts";
+import { isInContact } from "../model/member.ts";
 import type { TranslatedRange } from "../model/network/translation.ts";
 import { parseTrustBundle } from "../trust/identity.ts";
 import { fingerprints, readAuthorities } from "./ca-fingerprints.ts";
@@ -21,19 +22,26 @@ export interface JoinOptions {
   readonly nowMs: number;
 }
 
+/** A connected member that has the same id as a joining cluster. */
+export interface Eviction {
+  /** Says which context is connected to that member, and at which address. */
+  readonly message: string;
+  readonly hasOtherCa: boolean;
+}
+
 /** @throws DaemonError CONFIG_INVALID if the clusters could not connect */
 export function checkClusters(clusters: readonly JoiningCluster[]): void {
+  const known = clusters.filter(({ clusterset }) => clusterset !== undefined);
+  if (new Set(known.map(({ clusterset }) => clusterset)).size > 1)
+    throw usageError(
+      `The clusters are in different clustersets: ${known.map(({ context, clusterset }) => `${context} in ${clusterset}`).join(", ")}`,
+    );
   for (const [id, same] of Map.groupBy(clusters, ({ identity }) => identity.cluster))
     if (same.length > 1)
       throw usageError(
         `Contexts ${same.map(({ context }) => context).join(" and ")} have the same cluster id "${id}": each cluster needs its own`,
         "To see the steps that change an id, run causeway install --cluster-id NEW_ID in one of them",
       );
-  const known = clusters.filter(({ clusterset }) => clusterset !== undefined);
-  if (new Set(known.map(({ clusterset }) => clusterset)).size > 1)
-    throw usageError(
-      `The clusters are in different clustersets: ${known.map(({ context, clusterset }) => `${context} in ${clusterset}`).join(", ")}`,
-    );
   if (clusters.every(({ identity }) => identity.addresses.length === 0))
     throw usageError(
       "No cluster has an address: wait for the load balancer of Service causeway-gossip, or repeat install with --advertise",
@@ -60,7 +68,7 @@ export function planMembers(
       (translatedRanges.length > 0 || before?.translatedRanges) && { translatedRanges };
     return {
       ...member,
-      spec: { ...spec, ...grants, ...translation, ...planReplacement(here, identity, options) },
+      spec: { ...spec, ...grants, ...translation, ...planReplacement(here, cluster, options) },
     };
   });
 }
@@ -88,17 +96,45 @@ function chooseAdmission(
   return earliest ?? (hasJoined ? undefined : timestamp(nowMs));
 }
 
+/** Finds out whether `here` is connected to a different cluster that has the id of `newcomer`. */
+export function findEviction(here: JoiningCluster, newcomer: JoiningCluster): Eviction | undefined {
+  const { cluster, trustBundle } = newcomer.identity;
+  const { spec, status } = findMember(here, cluster) ?? {};
+  if (here === newcomer || !isInContact({ verdict: status?.verdict ?? "" })) return undefined;
+  const hasOtherCa = spec?.trustBundle !== undefined && !hasCommonKey(spec.trustBundle, trustBundle);
+  const [connected, joining] = [status?.instanceUid, findMember(newcomer, cluster)?.status?.instanceUid];
+  // A cluster that has only replaced its CA keeps its instance. If an instance is unknown, the CA is the only evidence.
+  if (!(connected && joining ? connected !== joining : hasOtherCa)) return undefined;
+  const addresses = status?.addresses ?? spec?.addresses ?? [];
+  const place = addresses.length > 0 ? `, at ${addresses.join(", ")}` : "";
+  return {
+    message: `Context "${here.context}" is connected to another cluster with the id "${cluster}"${place}`,
+    hasOtherCa,
+  };
+}
+
+function hasCommonKey(trusted: string, trustBundle: string): boolean {
+  const keys = typeof parseTrustBundle(trusted) === "string" ? [] : fingerprints(trusted);
+  return fingerprints(trustBundle).some((key) => keys.includes(key));
+}
+
 /** Sets `certificatesNotBefore` if the cluster's CA was replaced. The daemon then discards data signed under the old CA. */
 function planReplacement(
   here: JoiningCluster,
-  { cluster, trustBundle }: Identity,
+  newcomer: JoiningCluster,
   { isReplaceAllowed }: JoinOptions,
 ): Member["spec"] {
+  const { cluster, trustBundle } = newcomer.identity;
   const trusted = findMember(here, cluster)?.spec?.trustBundle;
-  if (trusted === undefined) return {};
+  if (trusted === undefined || hasCommonKey(trusted, trustBundle)) return {};
+  const eviction = findEviction(here, newcomer);
+  if (!isReplaceAllowed && eviction !== undefined)
+    throw usageError(
+      `${eviction.message}. The cluster of context "${newcomer.context}" has another CA, and may need its own id`,
+      "To see the steps that change an id, run causeway install --cluster-id NEW_ID in that context",
+      `Only if it replaces the running "${cluster}", stop the daemon of the old cluster, and repeat the command with --replace`,
+    );
   const parsed = parseTrustBundle(trusted);
-  const keys = typeof parsed === "string" ? [] : fingerprints(trusted);
-  if (fingerprints(trustBundle).some((key) => keys.includes(key))) return {};
   if (!isReplaceAllowed && typeof parsed === "string")
     throw usageError(
       `In context "${here.context}", spec.trustBundle of ClusterSetMember ${cluster} ${parsed}. To replace it, repeat the command with --replace`,

@@ -1,7 +1,10 @@
+import type { StatusDocument } from "../../http/status/status-text.ts";
 import { GROUPS, type Group } from "../../model/problems.ts";
+import { findDuplicateId } from "../../problems/duplicate-ids.ts";
 import type { Problem } from "../../problems/problem.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../common/command.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
 import { findDisagreements, policyViewOf } from "../common/disagreements.ts";
 import { countHealth, withSources } from "../common/equal-results.ts";
 import { parseChoices, parsePort } from "../common/flags.ts";
@@ -24,7 +27,7 @@ import { CommandsToCopy } from "./commands-to-copy.ts";
 import { type CheckFinding, findingLines, healthOfFindings, mergedFindingLines } from "./finding.ts";
 import type { DnsFix } from "./fix-dns.ts";
 import { checkFromPod } from "./in-cluster.ts";
-import { findKnownClusters } from "./known-clusters.ts";
+import { findKnownClusters, type KnownClusters } from "./known-clusters.ts";
 import { compareOutsideAnswers } from "./outside-answers.ts";
 import { readOwners } from "./owners.ts";
 import { problemFindings } from "./problem-remedies.ts";
@@ -128,16 +131,24 @@ function allLines(answers: readonly Answer<Report>[], health: Health, isWide: bo
 
 /** Checks each cluster, and then compares the clusters with each other. */
 async function checkAll(session: Session, groups: readonly Group[]): Promise<readonly Answer<Report>[]> {
+  const requests = new Map<DaemonClient, Promise<StatusDocument>>();
+  const readStatus = (daemon: DaemonClient) => requests.getOrInsertComputed(daemon, () => daemon.status());
   const { known, unanswered } = groups.includes("peers")
-    ? await findKnownClusters(session)
-    : { known: new Map(), unanswered: [] };
+    ? await findKnownClusters(session, readStatus)
+    : { known: new Map<string, KnownClusters>(), unanswered: [] };
   const answers = await session.queryAll(async (daemon) => {
     // The repairs for the other clusters were made without this one, so its failure must show.
     const failed = unanswered.find(({ context }) => context === daemon.context);
     if (failed !== undefined) throw new Error(failed.error);
     const [verifyFlags, owners] = await Promise.all([findVerifyFlags([daemon]), readOwners(daemon)]);
-    const commands = new CommandsToCopy(session, daemon, known, verifyFlags, owners);
-    const answer = daemon.status().then((status) => withReplicaProblems(daemon, status));
+    const commands = new CommandsToCopy(
+      session,
+      daemon,
+      known.get(daemon.context) ?? new Map(),
+      verifyFlags,
+      owners,
+    );
+    const answer = readStatus(daemon).then((status) => withReplicaProblems(daemon, status));
     // `checkCluster` reports the error.
     const [status, findings] = await Promise.all([
       answer.catch(() => undefined),
@@ -150,7 +161,13 @@ async function checkAll(session: Session, groups: readonly Group[]): Promise<rea
   );
   const statuses = answered.map(({ status }) => status);
   const views = statuses.map(policyViewOf);
-  const added = new Map(answered.map(({ context }, at) => [context, findDisagreements(views[at]!, views)]));
+  const identities = answered.map(({ context, status }) => ({ context, self: status.self }));
+  const added = new Map(
+    identities.map((each, at) => [
+      each.context,
+      [...findDuplicateId(each, identities), ...findDisagreements(views[at]!, views)],
+    ]),
+  );
   const reporters = answered.map(({ context, status }) => ({
     ...status,
     context,

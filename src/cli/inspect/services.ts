@@ -1,4 +1,5 @@
 import { byText } from "../../model/names.ts";
+import { findDuplicateId, type IdentifiedContext } from "../../problems/duplicate-ids.ts";
 import { neverConnectedText } from "../../problems/incident-text.ts";
 import { lacksPermission } from "../../setup/api-error.ts";
 import { usageError } from "../../setup/usage-error.ts";
@@ -7,6 +8,7 @@ import { DaemonDownError } from "../common/daemon-client.ts";
 import { findDisagreements, type PolicyView, policyViewOf } from "../common/disagreements.ts";
 import { parseChoices, parseNamespace } from "../common/flags.ts";
 import { type Health, worstOf } from "../common/health.ts";
+import { warnOfDuplicateIds } from "../common/identities.ts";
 import { whyNoNamespace } from "../common/names.ts";
 import { withReplicaProblems } from "../common/replica-problems.ts";
 import { type Answer, noAnswerLines, type Session } from "../common/session.ts";
@@ -81,6 +83,7 @@ async function readAll(
   namespace: string | undefined,
 ): Promise<readonly Answer<ClusterServices>[]> {
   const policies = new Map<string, PolicyView>();
+  const identities = new Map<string, IdentifiedContext>();
   const answers = await session.queryAll(
     async (daemon) => {
       const status = await daemon.detailedStatus(namespace).catch((error: unknown) => {
@@ -89,6 +92,7 @@ async function readAll(
         throw new Error(`You may not query the daemon. For the services of your namespace, run: ${command}`);
       });
       if (session.options.contexts.length > 1) policies.set(daemon.context, policyViewOf(status));
+      identities.set(daemon.context, { context: daemon.context, self: status.self });
       return readServices(await withReplicaProblems(daemon, status), namespace);
     },
     (error) => (error instanceof DaemonDownError ? "critical" : "unknown"),
@@ -98,10 +102,13 @@ async function readAll(
   if (foreign)
     throw usageError(`Contexts ${first?.context} and ${foreign.context} are in different clustersets`);
   const all = [...policies.values()];
+  const identified = [...identities.values()];
+  warnOfDuplicateIds(session, identified);
   return answers.map((each) => {
     const own = policies.get(each.context);
     if (each.error !== undefined || own === undefined) return each;
-    return { ...each, ...withProblems(each, findDisagreements(own, all), namespace) };
+    const duplicates = findDuplicateId(identities.get(each.context)!, identified);
+    return { ...each, ...withProblems(each, [...duplicates, ...findDisagreements(own, all)], namespace) };
   });
 }
 

@@ -29,7 +29,7 @@ export async function serveUi(
   const views = new Views(upstreams, undefined, comparePrimaries);
   addPageFiles(server);
   server.get("/page/views", PAGE_ROUTE, () => views.list());
-  const histories = new Histories(upstreams);
+  const histories = new Histories(upstreams, views);
   server.get<{ Querystring: { range?: string | string[] } }>(
     "/page/history",
     PAGE_ROUTE,

@@ -119,6 +119,13 @@ test("findDisagreements ignores a failover in one cluster, and contexts of other
     assert.deepEqual(findDisagreements(east, [east, other]), []);
 });
 
+test("findDisagreements does not compare clustersets whose clusters have the same ids", () => {
+  const [east, west] = [viewOf(EAST, active(EAST)), viewOf(WEST, active(WEST))];
+  const otherWest = { ...west, clusterset: "other" };
+  assert.equal(findDisagreements(east, [east, west]).length, 1);
+  assert.deepEqual(findDisagreements(east, [east, otherWest]), []);
+});
+
 test("findDisagreements ignores the policies of a promoted service, until the term is cleared", () => {
   const countFor = (promotion: Promotion) => {
     const views = [viewOf(EAST, active(EAST), { promotion }), viewOf(WEST, undefined, { promotion })];

@@ -222,6 +222,8 @@ export async function useEmptyClusters(): Promise<{
   east: EmptyCluster;
   west: EmptyCluster;
   folder: string;
+  /** Starts one more cluster, with the context `third`. */
+  startThird: () => Promise<EmptyCluster>;
 }> {
   const parts = new AsyncDisposableStack();
   after(() => parts.disposeAsync());
@@ -257,5 +259,9 @@ export async function useEmptyClusters(): Promise<{
     const host = `127.${100 + number}.${(process.pid >> 8) % 256}.${process.pid % 256}`;
     return parts.use(new EmptyCluster(id, host, `${folder}/pods/${id}`, { server, api }));
   };
-  return { east: await start("east", 1), west: await start("west", 2), folder };
+  const startThird = () => {
+    process.env.KUBECONFIG += `:${folder}/third.kubeconfig`;
+    return start("third", 3);
+  };
+  return { east: await start("east", 1), west: await start("west", 2), folder, startThird };
 }

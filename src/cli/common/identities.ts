@@ -1,0 +1,40 @@
+/** Helps the commands that do not list problems to tell the clusters of their contexts apart. */
+import { CLI_COMMAND } from "../../config/command-names.ts";
+import { findDuplicateId, type IdentifiedContext } from "../../problems/duplicate-ids.ts";
+import { mapClusters } from "./context-groups.ts";
+import type { Answer, Session } from "./session.ts";
+import { MARKS } from "./text.ts";
+
+const NOT_IDENTIFIED = "another cluster with the same id may be overlooked";
+
+/** Reads the identity of each context that has answered. A single context has nothing to be compared with, and is not read. */
+export async function readIdentities(
+  session: Session,
+  answers: readonly Answer<object>[],
+): Promise<readonly IdentifiedContext[]> {
+  const answered = answers.filter(({ error }) => error === undefined);
+  if (answered.length < 2) return [];
+  const identities = await mapClusters(answered, async ({ context }) => {
+    const daemon = await session.daemon(context);
+    const status = await daemon.kubectl.api.unlessFailed(daemon.status(), NOT_IDENTIFIED);
+    return status ? [{ context, self: status.self }] : [];
+  });
+  return identities.flat();
+}
+
+/** Prints a warning on standard error for each id that two clusters of one clusterset have. */
+export function warnOfDuplicateIds({ output }: Session, all: readonly IdentifiedContext[]): void {
+  const lines = all
+    .flatMap((each) => findDuplicateId(each, all))
+    .map(({ code, message }) => `${MARKS.warning} ${code}: ${message}. See ${CLI_COMMAND} docs ${code}`);
+  output.error(...new Set(lines));
+}
+
+/** Like {@link warnOfDuplicateIds}, for answers that have only the id. It queries only the daemons whose ids are equal. */
+export async function checkEqualIds(
+  session: Session,
+  answers: readonly { readonly context: string; readonly cluster: string }[],
+): Promise<void> {
+  for (const sameId of Map.groupBy(answers, ({ cluster }) => cluster).values())
+    warnOfDuplicateIds(session, await readIdentities(session, sameId));
+}
