@@ -3,8 +3,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Handshakes } from "../../src/health/handshake/handshakes.ts";
 import { TICK_MS } from "../../src/health/sampler.ts";
-import { pod, World } from "../../test/health/world.ts";
-import { WEST } from "../../test/resolve/builders.ts";
+import { LargePeer, type Layout } from "../../test/health/large-peer.ts";
 import { checkFigure } from "../support/goal.ts";
 
 // Measures the work of the health check on a model of the network, under a virtual clock. The cost of the system calls is
@@ -13,49 +12,54 @@ import { checkFigure } from "../support/goal.ts";
 const NODES = 1_000;
 const ENDPOINTS = 150_000;
 const MEASURED_MS = 60_000;
+/** Limit of the time until traffic has left a third of the nodes. */
+const MAX_ZONE_SECONDS = 48;
 
-function addressOf(at: number): string {
-  return `10.${100 + (at >> 16)}.${(at >> 8) & 255}.${at & 255}`;
+function describe({ serviceCount, podCount, nodeCount, isRandom }: Layout): string {
+  return `${serviceCount} services with ${podCount} endpoints on ${nodeCount} nodes${isRandom ? ", placed at random" : ""}`;
 }
 
-function nodeOf(address: string): number {
-  const [, a = 0, b = 0, c = 0] = address.split(".").map(Number);
-  return a < 100 ? -1 : (((a - 100) << 16) + (b << 8) + c) % NODES;
-}
-
-/**
- * @param atMostSeconds the limit of the time until traffic has left all failed nodes
- * @returns the CPU time for one result at rest, in µs
- */
-async function measure(serviceCount: number, atMostSeconds: number): Promise<number> {
-  using world = new World();
-  const size = ENDPOINTS / serviceCount;
-  for (let service = 0; service < serviceCount; service += 1) {
-    const addresses = Array.from({ length: size }, (_, at) => addressOf(service * size + at));
-    const pods = addresses.map((address) => pod(address, { node: `node-${nodeOf(address)}` }));
-    world.export(`team-${service % 100}/service-${service}`, pods);
-  }
+/** @returns the CPU time for one result at rest, in µs */
+async function measure(serviceCount: number): Promise<number> {
+  const layout = { nodeCount: NODES, podCount: ENDPOINTS, serviceCount };
+  using peer = new LargePeer(layout);
+  const { world } = peer;
   await world.run(MEASURED_MS);
   world.network.attempts.length = 0;
   const before = process.cpuUsage();
   await world.clock.advance(MEASURED_MS);
   const { user, system } = process.cpuUsage(before);
   const perResult = (user + system) / world.network.attempts.length;
-  console.log(`${serviceCount} services with ${ENDPOINTS} endpoints on ${NODES} nodes`);
+  console.log(describe(layout));
   checkFigure("most handshakes in one second at rest", world.peakPerSecond(0), "", { atMost: 200 });
   console.log(`  CPU time for one result, with the model: ${perResult.toFixed(0)} µs`);
 
-  const failedMs = world.clock.now();
-  world.network.fail(({ host }) => nodeOf(host) % 3 === 1);
-  const countLeft = () => world.check.findingsOf(WEST).list.filter(({ node }) => node !== undefined).length;
-  while (countLeft() < (NODES - 1) / 3 && world.clock.now() - failedMs < 300_000)
-    await world.clock.advance(200);
-  const tookSeconds = (world.clock.now() - failedMs) / 1_000;
-  checkFigure(`a third of the nodes fail: traffic has left ${countLeft()} after`, tookSeconds, " s", {
-    atMost: atMostSeconds,
+  const repair = peer.loseZone();
+  const seconds = await peer.untilZoneIsLeft();
+  const { inZone, elsewhere } = peer.countLeftNodes();
+  checkFigure(`a third of the nodes fail: traffic has left ${inZone} after`, seconds, " s", {
+    atMost: MAX_ZONE_SECONDS,
   });
+  checkFigure("healthy nodes that traffic has left", elsewhere, "", { atMost: 0 });
+  await world.clock.advance(10_000);
+  repair();
+  console.log(`  after their repair, all are used again after ${await peer.untilZoneIsUsed()} s`);
   checkFigure("most handshakes in one second during that", world.peakPerSecond(0), "", { atMost: 600 });
   return perResult;
+}
+
+/** Prints how many healthy pods get a finding in the two minutes after a change. */
+async function countHealthyPods(
+  layout: Layout,
+  what: string,
+  change: (peer: LargePeer) => void,
+): Promise<void> {
+  using peer = new LargePeer(layout);
+  await peer.world.clock.advance(MEASURED_MS);
+  change(peer);
+  const counts = await peer.sampleHealthyPodsLeftOut(120);
+  console.log(`${describe(layout)}: ${what}`);
+  console.log(`  healthy pods left out, every 5 s: ${counts.join(" ")}`);
 }
 
 /** Sends the 200 handshakes per second of a daemon at rest, in its batches. The CPU time includes the server's kernel. */
@@ -90,6 +94,22 @@ async function measureSockets(): Promise<void> {
 }
 
 await measureSockets();
-const few = await measure(1_000, 220);
-const many = await measure(10_000, 50);
+const few = await measure(1_000);
+const many = await measure(10_000);
 checkFigure("one result among 10,000 services, beside 1,000", many / few, " times", { atMost: 1.5 });
+
+const large = { nodeCount: NODES, podCount: 20_000 };
+await countHealthyPods(
+  { ...large, serviceCount: 200, isRandom: true },
+  "a third of the nodes fail, with the daemons",
+  (peer) => peer.loseZone({ withDaemons: true }),
+);
+// Without random placement, each node of these layouts has pods of only two or three namespaces.
+for (const layout of [
+  { ...large, serviceCount: 1_000, isRandom: true },
+  { ...large, serviceCount: 1_000 },
+  { nodeCount: 20, podCount: 60, serviceCount: 30 },
+])
+  await countHealthyPods(layout, "new NetworkPolicies in 80 % of the namespaces", (peer) =>
+    peer.addPolicies(0.8),
+  );
