@@ -646,6 +646,23 @@ test("Informer lists again when an outage ends during a list", async () => {
   });
 });
 
+for (const [what, failure, watches] of [
+  ["ends the back-off after a failed connection", new Error("connection refused"), 1],
+  ["keeps the back-off after a refused request", { status: 500, body: {} }, 0],
+] as const)
+  test(`Informer.awaitWatch ${what}`, async () => {
+    await withInformer({}, async ({ api, clock, informer }) => {
+      api.fault = () => failure;
+      api.endWatches(failure);
+      await clock.advance(60_000);
+      api.fault = () => undefined;
+      const waiting = informer.awaitWatch(100, new AbortController().signal);
+      await clock.advance(100);
+      await waiting;
+      assert.equal(api.openWatches, watches);
+    });
+  });
+
 test("Informer ends its back-off and lists again after an outage", async () => {
   await withInformer({}, async ({ api, clock, informer }) => {
     api.put("cart", 1);

@@ -6,11 +6,15 @@ import { LastingDifferences } from "../../../src/kubernetes/service-import/lasti
 import { CART } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-test("LastingDifferences has no timer at rest, and compares nothing after its end", async () => {
-  const clock = new VirtualClock();
+function createDifferences(clock: VirtualClock): LastingDifferences {
   const context = { clock, isLeader: () => true } as unknown as ControllerContext;
   const queue = { stats: { runs: 0, retries: 0, refusals: 0 } } as WorkQueue;
-  const differences = new LastingDifferences(context, queue);
+  return new LastingDifferences(context, queue);
+}
+
+test("LastingDifferences has no timer at rest, and compares nothing after its end", async () => {
+  const clock = new VirtualClock();
+  const differences = createDifferences(clock);
   let count = 0;
   const compareLater = async () => {
     differences.schedule(CART, () => {
@@ -23,4 +27,20 @@ test("LastingDifferences has no timer at rest, and compares nothing after its en
   assert.deepEqual(await compareLater(), [1, 0]);
   differences[Symbol.dispose]();
   assert.deepEqual(await compareLater(), [1, 0]);
+});
+
+test("LastingDifferences.forget ends the warning of a service", async () => {
+  const clock = new VirtualClock();
+  using differences = createDifferences(clock);
+  differences.schedule(
+    CART,
+    () => new Map([["10.2.0.1", { isHarmful: true, message: "a pod is not planned" }]]),
+  );
+  await clock.advance(20_000);
+  assert.deepEqual(
+    differences.warnings().map(({ reason }) => reason),
+    ["WrongEndpoints"],
+  );
+  differences.forget(CART);
+  assert.deepEqual(differences.warnings(), []);
 });
