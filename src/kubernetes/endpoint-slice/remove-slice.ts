@@ -1,13 +1,16 @@
 import {
+  ORIGIN_ANNOTATION,
   SERVICE_NAME_LABEL,
   SLICE_MANAGED_BY,
   SLICE_MANAGED_BY_LABEL,
 } from "../../model/well-known-labels.ts";
 import { omit, pick } from "../../text/json.ts";
+import { decodeMeta } from "../objects/decode-metadata.ts";
 import { ENDPOINT_SLICES, keyOf } from "../objects/resources.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import type { ObjectWriter, WritableObject } from "../reconcile/object-writer.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
+import type { WriteResult } from "../reconcile/write-result.ts";
 import { OWN_ANNOTATIONS, OWN_LABELS } from "./slice-metadata.ts";
 
 /** Deletes a slice, or empties it if it is deleted already: data planes use a slice for as long as a finalizer holds it. */
@@ -21,8 +24,39 @@ export async function removeSlice(
   const key = keyOf(meta);
   const result = await (meta.deleting
     ? writer.replace(ENDPOINT_SLICES, emptied(slice), meta, signal)
-    : writer.remove(ENDPOINT_SLICES, key, meta, signal));
+    : deleteSlice(slice, writer, signal));
   outcome.addUnlessGone(`EndpointSlice ${key}`, result);
+}
+
+/**
+ * A slice that names Pods loses its endpoints by an update first, because Linkerd keeps the endpoints of a deleted slice if their
+ * Pods no longer exist. The admission policy does not let the daemon do the same with the slices of Kubernetes.
+ */
+async function deleteSlice(
+  slice: EndpointSliceObject,
+  writer: ObjectWriter,
+  signal: AbortSignal,
+): Promise<WriteResult> {
+  const { meta, isManaged, readyPods } = slice;
+  if (!isManaged || readyPods === undefined) return writer.remove(ENDPOINT_SLICES, keyOf(meta), meta, signal);
+  const update = await writer.replace(ENDPOINT_SLICES, withoutEndpoints(slice), meta, signal);
+  // If the update is refused, the slice is still deleted, so that kube-proxy does not keep its endpoints.
+  if (update.kind !== "written" && update.kind !== "refused") return update;
+  const updated = update.kind === "written" ? decodeMeta(update.object, String, []) : meta;
+  return writer.remove(ENDPOINT_SLICES, keyOf(meta), updated ?? meta, signal);
+}
+
+/** The slice keeps its labels and its Service as the owner, so that it is still found if its deletion fails. */
+function withoutEndpoints({ meta, addressType }: EndpointSliceObject): WritableObject {
+  const { namespace, name, labels } = meta;
+  const annotations = omit(meta.annotations, [ORIGIN_ANNOTATION]);
+  const ownerReferences = meta.owners.map((owner) => ({ apiVersion: "v1", ...owner }));
+  return {
+    metadata: { namespace, name, labels, annotations, ownerReferences },
+    addressType,
+    ports: [],
+    endpoints: [],
+  };
 }
 
 /**
