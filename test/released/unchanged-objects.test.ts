@@ -5,18 +5,24 @@ import { tmpdir } from "node:os";
 import { after, type TestContext, test } from "node:test";
 import { DATA_PLANES } from "../../src/model/data-plane.ts";
 import { DEFAULT_RULES } from "../../src/model/failover.ts";
-import type { JsonObject } from "../../src/text/json.ts";
-import { CRDS } from "../kubernetes/world.ts";
+import { TERM_ANNOTATION } from "../../src/model/well-known-labels.ts";
+import { fields, type JsonObject } from "../../src/text/json.ts";
+import { CRDS, EXPORTS } from "../kubernetes/world.ts";
 import { makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";
 import * as daemons from "../sim/failover/daemon.ts";
 import type { SimulatedPlane } from "../sim/failover/judge/data-planes.ts";
-import { CART, PORTS, Scene } from "../sim/failover/scene.ts";
+import { CART, EAST, PORTS, Scene } from "../sim/failover/scene.ts";
 import { extractRelease, whyNoRelease } from "./source.ts";
 
 const skip = whyNoRelease();
 const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-released-`);
 after(() => folder.remove());
-const RELEASES = { "0.9.0": "ae2a2ca2", "0.10.0": "1130928e", "0.11.0": "51c547d4" } as const;
+const RELEASES = {
+  "0.9.0": "ae2a2ca2",
+  "0.10.0": "1130928e",
+  "0.11.0": "51c547d4",
+  "0.12.0": "b7a5c1d8",
+} as const;
 if (!skip)
   for (const [version, commit] of Object.entries(RELEASES)) {
     mkdirSync(`${folder.path}/${version}`);
@@ -111,7 +117,36 @@ const PLATFORMS: Readonly<Record<string, Platform>> = {
 };
 
 for (const [where, platform] of Object.entries(PLATFORMS))
-  for (const version of ["0.10.0", "0.11.0"] as const)
+  for (const version of ["0.10.0", "0.11.0", "0.12.0"] as const)
     test(`an upgrade from ${version} rewrites no Service and no slice ${where}`, { skip }, async (t) => {
       assert.equal(await countWritesOfUpgrade(t, version, platform, addReserve), 0);
     });
+
+test("an upgrade from 0.12.0 writes each slice with ready local pods twice beside Linkerd", {
+  skip,
+}, async (t) => {
+  // These are the slices of the derived Service and of basket.
+  assert.equal(await countWritesOfUpgrade(t, "0.12.0", { dataPlane: "linkerd" }), 2 * 2);
+});
+
+test("an upgrade from 0.12.0 writes each slice of a cluster that after: Nothing excludes once", {
+  skip,
+}, async (t) => {
+  const excludeOthers = ({ cluster }: Scene) =>
+    cluster.setRules(CART, { ...DEFAULT_RULES, tiers: [{ kind: "ownCluster" }], after: "nothing" });
+  // Only the derived Service has a slice of west.
+  assert.equal(await countWritesOfUpgrade(t, "0.12.0", {}, excludeOthers), 1);
+});
+
+test("an upgrade from 0.12.0 writes each slice of a standby once", { skip }, async (t) => {
+  const promoteEast = (scene: Scene) => {
+    const followed = { cluster: EAST, term: 1 };
+    scene.cluster.api.edit(EXPORTS, CART, (object) => {
+      object.metadata = { ...fields(object.metadata), annotations: { [TERM_ANNOTATION]: "1" } };
+    });
+    const pod = makeEndpoint("10.2.0.1", { ports: PORTS });
+    scene.setExport(makeState(WEST, { ports: PORTS, claim: { term: 0 }, followed }, [pod]));
+  };
+  // These are the slices of west for the derived Service and for basket.
+  assert.equal(await countWritesOfUpgrade(t, "0.12.0", {}, promoteEast), 2);
+});

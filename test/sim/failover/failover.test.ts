@@ -19,6 +19,10 @@ test("failover keeps its rules for the clients of ztunnel", async () => {
   for (const world of ["writes", "clients"] as const) await playFailover(8, world, "ztunnel");
 });
 
+test("failover keeps its rules for the clients of Linkerd", async () => {
+  for (const world of ["writes", "clients"] as const) await playFailover(10, world, "linkerd");
+});
+
 test("clients reach another primary only after a promotion", async () => {
   for (const seed of MORE_SEEDS.slice(0, 6)) await playFailover(seed, "terms");
 });

@@ -29,6 +29,7 @@ export async function checkClients(scene: Scene): Promise<Outputs> {
   const outputs = await scene.readOutputs();
   const violations = SERVICES.flatMap((service) => judge(truthOf(scene, service), outputs));
   if (violations.length > 0) throw new JudgeError(violations);
+  scene.cluster.checkLinkerd();
   const { table, kubernetes } = scene.daemon!;
   for (const imported of table.values())
     checkReports(

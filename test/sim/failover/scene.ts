@@ -74,6 +74,8 @@ export class Scene implements AsyncDisposable {
   readonly hasZtunnel: boolean;
   /** The client that the next daemon gets. */
   client: KubeClient;
+  /** Starts the next daemon. */
+  startDaemon: typeof SimulatedDaemon.start = (options, prepare) => SimulatedDaemon.start(options, prepare);
   /** Description of each step, for error messages. */
   readonly steps: string[] = [];
   daemon: SimulatedDaemon | undefined;
@@ -115,13 +117,14 @@ export class Scene implements AsyncDisposable {
   constructor(seed: string, ports: readonly PodPort[], options: SceneOptions = {}) {
     const { dataPlane = "kube-proxy" } = options;
     this.hasZtunnel = dataPlane === "ztunnel";
-    this.dataPlane = dataPlane === "ztunnel" ? "kube-proxy" : dataPlane;
+    this.dataPlane = dataPlane === "ztunnel" || dataPlane === "linkerd" ? "kube-proxy" : dataPlane;
     this.#hasIstio = options.hasIstio ?? false;
     this.#daemonRandom = seededRandom(`${seed} daemon`);
     this.cluster = new FailoverCluster(this.clock, ports);
     this.client = this.cluster.client;
     this.cluster.setMember(EAST, {});
     if (this.hasZtunnel) this.cluster.api.put("namespaces", AMBIENT_NAMESPACE);
+    if (dataPlane === "linkerd") this.cluster.installLinkerd();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -280,8 +283,11 @@ export class Scene implements AsyncDisposable {
     for (const service of SERVICES) this.cluster.setRules(service, rules);
   }
 
-  /** @param onRestored called when the daemon has restored its state, before it receives anything from other clusters */
-  async start(onRestored: (daemon: SimulatedDaemon) => void = () => {}): Promise<void> {
+  /**
+   * @param onRestored called when the daemon has restored its state, before it receives anything from other clusters
+   * @param isLeader false starts a follower. The caller must later stop the leader, which receives no more changes of other clusters
+   */
+  async start(onRestored: (daemon: SimulatedDaemon) => void = () => {}, isLeader = true): Promise<void> {
     // A new process has no results of checks. A cluster that failed them therefore recovers now, and its hold begins.
     for (const [cluster, { path, result }] of this.#probeResults)
       if (path === "unresponsive" || (result === "unresponsive" && this.#rules?.probe !== undefined))
@@ -294,11 +300,13 @@ export class Scene implements AsyncDisposable {
       clock: this.clock,
       random: this.#daemonRandom,
       hasIstio: this.#hasIstio,
+      isLeader,
       ...(this.dataPlane !== "kube-proxy" && { dataPlane: this.dataPlane }),
     };
-    this.daemon = await SimulatedDaemon.start(options, ({ pipeline }) =>
-      scriptChecks(pipeline, this.#probeResults),
-    );
+    this.daemon = await this.startDaemon(options, ({ pipeline, gossip }) => {
+      scriptChecks(pipeline, this.#probeResults);
+      gossip.maySign = isLeader;
+    });
     onRestored(this.daemon);
     this.startedMs = this.clock.now();
     this.#reconnectedMs &&= this.startedMs;

@@ -49,6 +49,8 @@ export interface Client {
   readonly reserve?: readonly string[];
   /** Addresses on which its UDP flows stay. */
   readonly kept?: readonly string[];
+  /** Addresses that a proxy in Envoy's panic mode uses once no endpoint is ready: all that have the port, whatever their conditions. */
+  readonly inPanic?: readonly string[];
   readonly attached?: Attached;
 }
 
@@ -180,6 +182,7 @@ function byDataPlanes(
       destinations: choose(listed),
       kept: port.protocol === "UDP" ? keep(listed).map(({ address }) => address) : [],
       reserve: serving.map(({ address }) => address),
+      inPanic: listed.map(({ address }) => address),
     },
     ...(ready.length > 0
       ? []

@@ -1,7 +1,7 @@
 import { DATA_PLANES, type DataPlane } from "../../../../src/model/data-plane.ts";
 
-/** ztunnel serves the clients in Istio's ambient mode, and kube-proxy the others: see ztunnel.ts. */
-export const SIMULATED_PLANES = [...DATA_PLANES, "ztunnel"] as const;
+/** With ztunnel or Linkerd, kube-proxy serves the clients outside the mesh. The models of the meshes are ztunnel.ts and linkerd.ts. */
+export const SIMULATED_PLANES = [...DATA_PLANES, "ztunnel", "linkerd"] as const;
 export type SimulatedPlane = (typeof SIMULATED_PLANES)[number];
 
 /** An endpoint in a slice, for one port and IP family of a Service. */

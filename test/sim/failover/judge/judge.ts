@@ -10,6 +10,7 @@ export const RULES = {
   exists: "a client is sent only to addresses and ports that exist",
   allowed: "no client is sent to a cluster that is not allowed",
   term: "no client has an endpoint or a reserve in another cluster than the primary",
+  panic: "a proxy in panic mode finds no standby, and no cluster that is not allowed",
   podNames: "each ready pod of a headless service keeps its own name",
   preferred: "no client is sent to a passive or drained cluster while a preferred one can serve",
   capacity: "traffic returns only as capacity returns",
@@ -78,6 +79,7 @@ export function judge(truth: Truth, outputs: Outputs): readonly Violation[] {
         .filter((target) => !mayBePrimary(truth, target.of) && !isOwnPod(each, target))
         .map(describe),
     );
+    add("panic", who, findExcludedInPanic(each).map(describe));
     if (truth.isPaused && client.kind === "xDS" && !truth.isHeadless)
       add("paused", who, findLeftOut(each).map(describe));
     if (client.kind === "outside") add("ports", who, findWithoutPort(each).map(describe));
@@ -151,6 +153,14 @@ function findLeftOut({ allowed, used }: Case): readonly Target[] {
   return allowed.filter(
     (target) => target.outcome === "works" && isBesideUsed(target) && !used.includes(target),
   );
+}
+
+function findExcludedInPanic(each: Case): readonly Target[] {
+  const { truth, client } = each;
+  return truth.exports
+    .filter((of) => !(isAllowed(each, of) && mayBePrimary(truth, of)) && !isOwnPod(each, { of }))
+    .flatMap((of) => listTargets(truth, client, of))
+    .filter(({ address }) => client.inPanic?.includes(address));
 }
 
 function findDeadFlows({ truth, client }: Case): readonly Target[] {

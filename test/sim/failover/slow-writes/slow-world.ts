@@ -63,6 +63,7 @@ export class SlowWorld implements AsyncDisposable {
     this.#brokenSinceMs.clear();
     assert.deepEqual(scene.reached, scene.localPods, "all traffic has returned");
     scene.cluster.checkCilium(CART);
+    scene.cluster.checkLinkerd();
     assert.equal(labelsOf(scene.cluster.derivedOf(CART))[OWN_ENDPOINTS_LABEL], "kubernetes");
   }
 

@@ -1,0 +1,116 @@
+import { fields, items, type JsonObject, text } from "../../../../src/text/json.ts";
+
+/** What Linkerd knows about one port of a Service. A backend is `<address>:<port>`. */
+interface Stream {
+  /** The backends of the destination controller, by the id of their endpoint. */
+  entries: ReadonlyMap<string, string>;
+  /** The backends of a client whose proxy has been connected since the stream began. */
+  readonly proxy: Set<string>;
+}
+
+interface Entry {
+  readonly id: string;
+  readonly backend: string;
+  readonly pod: string | undefined;
+}
+
+/**
+ * Models how Linkerd's destination controller reads EndpointSlices, and what it sends to a proxy. It follows `port_publisher.go` and
+ * `diffAddresses` in controller/api/destination/watcher of linkerd2, edge-26.8.3. It has no filters for zones, nodes or IP families.
+ */
+export class LinkerdModel {
+  readonly #hasPod: (name: string) => boolean;
+  /** By the name of the slice. */
+  readonly #slices = new Map<string, JsonObject>();
+  /** By the names of the Service and of its port. */
+  readonly #streams = new Map<string, Stream>();
+
+  /** @param hasPod whether a Pod exists now */
+  constructor(hasPod: (name: string) => boolean) {
+    this.#hasPod = hasPod;
+  }
+
+  /** The backends of a running client, sorted. */
+  backendsOf(service: string, port: string): readonly string[] {
+    return [...(this.#streams.get(`${service} ${port}`)?.proxy ?? [])].sort();
+  }
+
+  /** The ready backends in the slices of a Service, sorted. */
+  readyBackendsOf(service: string, port: string): readonly string[] {
+    const entries = this.#entriesOf(`${service} ${port}`);
+    return [...new Set(entries.map(({ backend }) => backend))].sort();
+  }
+
+  /** Processes a created or updated slice. The controller does not count how many slices have an id. */
+  put(slice: JsonObject): void {
+    const before = this.#slices.get(nameOf(slice)) ?? {};
+    this.#slices.set(nameOf(slice), slice);
+    for (const key of new Set([...streamsOf(before), ...streamsOf(slice)]))
+      this.#publish(key, entriesIn(before, key), this.#withExistingPods(entriesIn(slice, key)));
+  }
+
+  /**
+   * Processes a deleted slice. The controller keeps the entries whose Pods no longer exist.
+   * @param isExempt whether to remove those entries too
+   */
+  delete(slice: JsonObject, isExempt = false): void {
+    this.#slices.delete(nameOf(slice));
+    for (const key of streamsOf(slice)) {
+      const entries = entriesIn(slice, key);
+      this.#publish(key, isExempt ? entries : this.#withExistingPods(entries), []);
+    }
+  }
+
+  /** Starts each stream again whose proxy differs from the controller, as a restart of the controller would. */
+  restartBrokenStreams(): void {
+    for (const [key, { entries, proxy }] of this.#streams) {
+      if (proxy.symmetricDifference(new Set(entries.values())).size === 0) continue;
+      this.#streams.set(key, { entries: new Map(), proxy: new Set() });
+      this.#publish(key, [], this.#withExistingPods(this.#entriesOf(key)));
+    }
+  }
+
+  /** The proxy receives only new ids and removed ids. It adds first, and then removes by backend, even if another id has that backend. */
+  #publish(key: string, removed: readonly Entry[], added: readonly Entry[]): void {
+    const stream = this.#streams.getOrInsert(key, { entries: new Map(), proxy: new Set() });
+    const next = new Map(stream.entries);
+    for (const { id } of removed) next.delete(id);
+    for (const { id, backend } of added) next.set(id, backend);
+    for (const [id, backend] of next) if (!stream.entries.has(id)) stream.proxy.add(backend);
+    for (const [id, backend] of stream.entries) if (!next.has(id)) stream.proxy.delete(backend);
+    stream.entries = next;
+  }
+
+  #entriesOf(key: string): readonly Entry[] {
+    return [...this.#slices.values()].flatMap((slice) => entriesIn(slice, key));
+  }
+
+  #withExistingPods(entries: readonly Entry[]): readonly Entry[] {
+    return entries.filter(({ pod }) => pod === undefined || this.#hasPod(pod));
+  }
+}
+
+function nameOf({ metadata }: JsonObject): string {
+  return text(fields(metadata).name);
+}
+
+/** The keys of the streams to which a slice contributes, in the order of its ports. */
+function streamsOf({ metadata, ports }: JsonObject): readonly string[] {
+  const service = text(fields(fields(metadata).labels)["kubernetes.io/service-name"]);
+  return items(ports).map((port) => `${service} ${text(fields(port).name)}`);
+}
+
+/** Only ready endpoints count, so Linkerd has no reserve. */
+function entriesIn(slice: JsonObject, key: string): readonly Entry[] {
+  const { port } = fields(items(slice.ports)[streamsOf(slice).indexOf(key)]);
+  if (port === undefined) return [];
+  return items(slice.endpoints)
+    .map(fields)
+    .filter(({ conditions }) => fields(conditions).ready !== false)
+    .map(({ addresses, hostname, targetRef }) => {
+      const backend = `${text(items(addresses)[0])}:${Number(port)}`;
+      if (targetRef === undefined) return { id: `${backend} ${text(hostname)}`, backend, pod: undefined };
+      const pod = `${text(fields(targetRef).namespace)}/${text(fields(targetRef).name)}`;
+      return { id: `${pod} ${text(slice.addressType)}`, backend, pod };
+    });
+}
