@@ -84,3 +84,35 @@ test("the timeline begins with last night's incident, draws a day to scale, and 
   assert.deepEqual(await extentOf(page, "north", "drained"), [25, 50]);
   await inspectPage(page, "history-day");
 });
+
+test("a bar of the timeline shows only those parts of its label that fit whole", async () => {
+  const nowMs = Date.now();
+  const changes = [2, 45, 300].flatMap((seconds) => [
+    change(`shop/s${seconds}`, nowMs - (seconds + 10) * 1_000),
+    change(`shop/s${seconds}`, nowMs - 10_000 + seconds, "ok"),
+  ]);
+  const history = documentOf(
+    changes.toSorted((a, b) => a.atMs - b.atMs),
+    nowMs,
+  );
+  await using daemon = await serveSources({ history: async () => history });
+  await using page = await openPage(browser, daemon.url);
+  await untilText(page, ".headlines li", /shop\/s300/);
+  const shownIn = async (service: string): Promise<string> => {
+    const bar = page.locator(`[data-lane="shop/${service}"] .warning`);
+    const outer = (await bar.boundingBox())!;
+    let shown = "";
+    for (const part of await bar.locator("span").all()) {
+      const { x, y, width } = (await part.boundingBox())!;
+      if (y >= outer.y + outer.height) continue;
+      assert.ok(x >= outer.x && x + width <= outer.x + outer.width, service);
+      assert.ok(await part.evaluate((each) => each.scrollWidth <= each.clientWidth), service);
+      shown += await part.textContent();
+    }
+    return shown;
+  };
+  assert.equal(await shownIn("s2"), "");
+  assert.match(await shownIn("s45"), /^45 s(: failed over)?$/);
+  assert.equal(await shownIn("s300"), "5 min: failed over (clients in east)");
+  await inspectPage(page, "history-labels");
+});

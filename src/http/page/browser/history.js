@@ -9,8 +9,6 @@ const POLL_MS = 5_000;
 const MAX_TICKS = 7;
 const DAY_SECONDS = 86_400;
 const TICK_STEPS_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 14_400, 43_200];
-/** The share of the bar that a span needs to show its length, and its label too. */
-const MIN_PERCENT = { length: 3.5, label: 12 };
 /** A span covers those with the levels before its own. */
 const LAYERS = ["unknown", "info", "warning", "critical"];
 
@@ -142,14 +140,19 @@ function bar(span, above, timeline) {
   const visibleWidth = Math.min(width, ...covers.map(({ fromMs }) => percentOf(fromMs, timeline) - left));
   const isGap = span.level === "unknown";
   const title = `${span.label}${isGap ? "" : ` for ${span.length}`}, ${periodText(span)}`;
+  // The style sheet shows only the parts that fit whole. A label begins with its state.
+  const parts = isGap ? [span.label] : [span.length, `: ${span.state}`, span.label.slice(span.state.length)];
   // The minimum width of a short span must not push it over the end of the bar.
   const style = { left: `min(${left}%, 100% - 4px)`, width: `${width}%` };
   return h(
     "div",
     { class: `span ${span.level}`, role: "img", "aria-label": title, title, style },
-    visibleWidth >= MIN_PERCENT.label
-      ? h("span", null, isGap ? span.label : `${span.length}: ${span.label}`)
-      : visibleWidth >= MIN_PERCENT.length && !isGap && h("span", { class: "short" }, span.length),
+    visibleWidth > 0 &&
+      h(
+        "div",
+        { class: "texts", style: { width: `${(100 * visibleWidth) / width}%` } },
+        parts.map((part) => h("span", null, part)),
+      ),
   );
 }
 
