@@ -1,13 +1,14 @@
 // What the health check reports about the pods of this cluster.
 import type { Coverage, Finding, FindingsOf } from "../model/health.ts";
 import type { ImportedCluster } from "../model/imported-service.ts";
+import { formatHostPort } from "../model/network/host-port.ts";
 import { MAX_LISTED, type OwnPodsView, type UnexplainedPort } from "../model/path.ts";
 import { samplesOf } from "../resolve/table/compact-endpoints.ts";
 import type { Table } from "../resolve/table/table.ts";
 import { type Control, explainFailure, isConfirmed, isRefusing, isWhollySilent } from "./conclusions.ts";
 import { Findings } from "./findings.ts";
 import { hasFallenSilent } from "./own-pods.ts";
-import type { Group, Node, Peer, Target } from "./scopes.ts";
+import type { Group, Node, Peer, Scope, Target } from "./scopes.ts";
 
 interface OwnFacts {
   /** Undefined until this cluster's exports are known. */
@@ -118,4 +119,24 @@ export function withLocalFailures(
     ...(hasFinding && { hasFailedPods: true }),
     ...(isOnSilentNode && { isOnSilentNode: true }),
   };
+}
+
+/**
+ * Whether the finding about a node, or those about all the given pods of a service, have ended without a response. That happens when most
+ * nodes fall silent.
+ * @param groups the groups of the service, if `pods` names one
+ */
+export function hasLapsed(
+  peer: Peer,
+  { node, address }: Pick<Finding, "node" | "address">,
+  groups: readonly Group[],
+): boolean {
+  const isLapsed = (scope: Scope | undefined): boolean =>
+    scope?.wasBlamed === true && !peer.findings.has(scope);
+  if (node !== undefined) return isLapsed(peer.pods.byName.get(node));
+  return groups.some((group) => {
+    const pods =
+      group.peer === peer ? group.targets.filter((pod) => !address || formatHostPort(pod) === address) : [];
+    return pods.length > 0 && pods.every((pod) => [pod, pod.node, group].some(isLapsed));
+  });
 }

@@ -10,6 +10,7 @@ import {
   MAX_FACTS,
   MAX_MESSAGE_LENGTH,
   MAX_NAMES,
+  MAX_TEXT_LENGTH,
   subjectKey,
   topicKey,
 } from "./entry.ts";
@@ -58,8 +59,11 @@ class Causes {
 
   /** @returns undefined if the batch or the namespace has too many other causes */
   admit(change: Change): string | undefined {
-    const { service, causes = [] } = change;
-    const cause = [factsKey(change), ...causes.flatMap(({ symptom }) => symptom ?? []).sort()].join("|");
+    const { service, causes = [], expiresMs, atMs } = change;
+    const symptoms = causes.flatMap(({ symptom }) => symptom ?? []).sort();
+    // Drains with the same `--for` expire at slightly different times, so compare their lengths in minutes.
+    const minutes = expiresMs && Math.round((expiresMs - atMs) / 60_000);
+    const cause = [factsKey(change), minutes, ...symptoms].join("|");
     if (service === undefined || this.#admitted.has(cause)) return cause;
     const count = this.#counts.get(namespaceOf(service)) ?? 0;
     if (count >= MAX_CAUSES.ofNamespace || this.#admitted.size >= MAX_CAUSES.total) return undefined;
@@ -97,7 +101,17 @@ function toEntry({ changes, hasSeveralCauses }: Group): Entry {
 }
 
 /** Leaves out the texts of the causes, which the message has, and faults that equal the causes. */
-function toFacts({ from, to, ports, causes, faults, clusters, expiresMs, isEnd }: Change): Facts {
+function toFacts({
+  from,
+  to,
+  ports,
+  causes = [],
+  faults,
+  clusters,
+  expiresMs,
+  reason,
+  isEnd,
+}: Change): Facts {
   const toStored = (list: Facts["causes"]): Facts["causes"] =>
     list?.slice(0, MAX_FACTS).map(({ kind, cluster, port }) => ({ kind, cluster, port }));
   return {
@@ -108,6 +122,7 @@ function toFacts({ from, to, ports, causes, faults, clusters, expiresMs, isEnd }
     faults: causesKey(faults) === causesKey(causes) ? undefined : toStored(faults),
     clusters: clusters?.length ? clusters.slice(0, MAX_FACTS) : undefined,
     expiresMs,
+    reason: reason?.slice(0, MAX_TEXT_LENGTH) || undefined,
     isEnd,
   };
 }

@@ -1,10 +1,11 @@
-import { byTime, factsKey, type ReportedEntry, topicKey } from "./entry.ts";
+import { byTime, isSameChange, type ReportedEntry, topicKey } from "./entry.ts";
 import { SAME_CHANGE_MS } from "./merge.ts";
 import type { HistoryDocument } from "./report.ts";
 
 /** An entry that one or more clusters have recorded. It has the time of the first, the end of the last, and the longest duration. */
 export interface Row extends ReportedEntry {
   readonly seenIn: string[];
+  message: string;
   lastedMs?: number | undefined;
   longestMs?: number | undefined;
   endMs?: number | undefined;
@@ -16,6 +17,7 @@ export function combineHistories(histories: readonly HistoryDocument[]): readonl
     entries.map((entry) => ({ ...entry, seenIn: [cluster] })),
   );
   const rows: Row[] = [];
+  const differing = new Set<Row>();
   const bySubject = new Map<string, Row[]>();
   for (const next of all.sort(byTime)) {
     const cluster = next.seenIn[0]!;
@@ -29,20 +31,22 @@ export function combineHistories(histories: readonly HistoryDocument[]): readonl
       rows.push(next);
     } else {
       same.seenIn.push(cluster);
+      // The messages of a problem that names the same failed clusters differ only in times and numbers.
+      if (same.message !== next.message && same.clusters === undefined) differing.add(same);
       same.lastedMs &&= Math.max(same.lastedMs, next.lastedMs ?? 0);
       same.longestMs &&= Math.max(same.longestMs, next.longestMs ?? 0);
       same.endMs &&= Math.max(same.endMs, next.endMs ?? 0);
     }
   }
+  // A message can be true only for the cluster that recorded it, for example if it says "own cluster".
+  for (const row of differing) row.message += ` (as ${row.seenIn[0]} recorded it)`;
   for (const { seenIn } of rows) seenIn.sort();
   return rows;
 }
 
 function isSame(a: Row, b: Row): boolean {
   const hasSameEnd = a.lasting === b.lasting && (a.kind !== "gap" || isClose(a.endMs ?? 0, b.endMs ?? 0));
-  // The sentence of a move names the tiers of the cluster that recorded it, so equal facts are not enough there.
-  const isSameChange = a.message === b.message || (a.to === undefined && factsKey(a) === factsKey(b));
-  return a.level === b.level && hasSameEnd && isSameChange;
+  return a.level === b.level && hasSameEnd && isSameChange(a, b);
 }
 
 function isClose(aMs: number, bMs: number): boolean {

@@ -94,6 +94,17 @@ test("combineHistories shows an equal change of two clusters once, and a repeate
   );
 });
 
+test("combineHistories compares facts, and says which cluster has recorded the message if the messages differ", () => {
+  const linesOf = (...others: readonly Change[]) =>
+    combineHistories([
+      documentOf([change("a/b", 0)], 9_000),
+      { ...documentOf(others, 9_000), cluster: "north" },
+    ]).map(({ message, seenIn }) => `${seenIn.join()} ${message.split(": ")[1]}`);
+  const inOtherWords = change("a/b", 1_000, "warning", "west has 0 of 3 endpoints ready");
+  assert.deepEqual(linesOf(inOtherWords), ["east,north west has no endpoints (as east recorded it)"]);
+  assert.equal(linesOf({ ...change("a/b", 1_000), to: ["north"] }).length, 2);
+});
+
 test("a failure whose end may have been dropped is ongoing only if the daemon still observes it", () => {
   const away = change("shop/cart", 0);
   const history = { ...record([away]), dropped: [{ scope: "shop", untilMs: 5 }] };

@@ -25,8 +25,10 @@ export class AttachedChanges {
       causes.some(({ kind, cluster }) =>
         cluster === undefined ? kind === old.kind : cluster === old.cluster,
       );
-    for (const known of this.#known.get(service)?.values() ?? []) {
-      known.ofImport = [...known.ofImport.filter((old) => !isReplaced(old)), ...causes];
+    for (const [attached, known] of this.#known.get(service) ?? []) {
+      const added =
+        attached === service ? causes.map((cause) => forExportedService(cause, known.view)) : causes;
+      known.ofImport = [...known.ofImport.filter((old) => !isReplaced(old)), ...added];
       known.isLearning = isLearning;
     }
   }
@@ -66,4 +68,10 @@ export class AttachedChanges {
     if (ofImport?.size === 0) this.#known.delete(imported);
     return known;
   }
+}
+
+/** A policy orders the own pods of a Service only while they are exported. So a change of that export can move traffic in any direction. */
+function forExportedService(cause: Cause, { clusters }: ImportedService): Cause {
+  const isOfOwnExport = clusters.some(({ own, cluster }) => own && cluster === cause.cluster);
+  return isOfOwnExport ? { ...cause, effect: "any" } : cause;
 }

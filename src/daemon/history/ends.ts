@@ -1,12 +1,15 @@
 /** Decides whether the end of a state is a recovery. If it is none, the entry says why the state is no longer reported. */
+import type { HealthCheck } from "../../health/health-check.ts";
 import type { State } from "../../history/entry.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { MemberView } from "../../model/member.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { parseHostPort } from "../../model/network/host-port.ts";
 import { PATH_TEXTS } from "../../model/path.ts";
 import { kindOf, type Recovery } from "../../model/problems.ts";
 import type { Endpoint } from "../../model/record.ts";
 import type { Problem } from "../../problems/problem.ts";
+import { type Cause, causeOf, type Move } from "../../resolve/moves/causes.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import { type FailedPods, listFailedPods, type ObservedState, subjectOf } from "./states.ts";
 
@@ -19,15 +22,27 @@ export interface Situation {
   readonly result: ImportedService | undefined;
   /** The problems that the same detectors find now, of any severity. */
   readonly problems: readonly Problem[];
+  readonly health: HealthCheck;
   readonly hasPauseJustBegun: boolean;
 }
 
-type Judge = (state: ObservedState, situation: Situation) => string | undefined;
+/** Why a state is no longer reported. `kind` is stored as the cause of the entry. */
+interface Reason {
+  readonly kind: string;
+  readonly text: string;
+}
+
+const LAPSED = {
+  kind: "findingLapsed",
+  text: "the failed pods have not responded, but the check can no longer judge them",
+} as const;
+
+type Judge = (state: ObservedState, situation: Situation) => Reason | undefined;
 
 /** Each judge returns the reason why an end is no recovery, or undefined if it is one. */
 const JUDGES: Readonly<Record<Recovery, Judge>> = {
   condition: () => undefined,
-  traffic: (_state, { hasPauseJustBegun }) => (hasPauseJustBegun ? "the checks are paused" : undefined),
+  traffic: judgeTraffic,
   path: judgePath,
   endpoints: judgePods,
   nodes: judgePods,
@@ -37,20 +52,33 @@ export function endOf(state: ObservedState, situation: Situation): State {
   const { kind, code, object, attached, service, clusters } = state;
   const subject = { kind, code, object, attached, service, clusters };
   // A peer that returns is observed as reachable, so this one was deleted.
-  if (kind === "peer") return { ...subject, level: "info", message: `${object} is no longer a member` };
+  if (kind === "peer")
+    return {
+      ...subject,
+      level: "info",
+      causes: [{ kind: "peerRemoved" }],
+      message: `${object} is no longer a member`,
+    };
   if (kind === "pause")
     return { ...subject, level: "ok", message: `The checks of ${object} are no longer paused` };
   if (code === "ImportWithdrawn" && situation.result === undefined)
     return {
       ...subject,
       level: "info",
+      causes: [{ kind: "notLookedUp" }],
       message: "Its name still does not exist, but clients no longer look it up",
     };
   const isOfCluster = object !== undefined && (code === undefined || kindOf(code).group === "peers");
   const name = `${code ?? "The drain"}${isOfCluster ? ` of ${object}` : ""}`;
   const reason = whyGone(state, isOfCluster, situation) ?? whyNotRecovered(state, situation);
   if (reason !== undefined)
-    return { ...subject, level: "info", isEnd: true, message: `${name} is no longer reported: ${reason}` };
+    return {
+      ...subject,
+      level: "info",
+      isEnd: true,
+      causes: [reason],
+      message: `${name} is no longer reported: ${reason.text}`,
+    };
   return {
     ...subject,
     level: "ok",
@@ -63,20 +91,21 @@ function whyGone(
   { service, attached, object }: State,
   isOfCluster: boolean,
   { self, members, result }: Situation,
-): string | undefined {
+): Reason | undefined {
   if (service !== undefined && result === undefined)
-    return `the service is not ${attached ? "attached" : "imported"}`;
+    return { kind: "serviceWent", text: `the service is not ${attached ? "attached" : "imported"}` };
   if (!isOfCluster) return undefined;
   const member = members.find(({ cluster }) => cluster === object);
   if (member?.verdict === "left" || member?.record?.state === "left")
-    return `${object} has left the clusterset`;
-  if (member?.verdict === "revoked") return `${object} is revoked`;
-  if (member === undefined && object !== self) return `${object} is no longer a member`;
+    return { kind: "peerLeft", text: `${object} has left the clusterset` };
+  if (member?.verdict === "revoked") return { kind: "peerRevoked", text: `${object} is revoked` };
+  if (member === undefined && object !== self)
+    return { kind: "peerRemoved", text: `${object} is no longer a member` };
   const isExported = result?.clusters.some(({ cluster }) => cluster === object) ?? true;
-  return isExported ? undefined : `the export of ${object} is not imported`;
+  return isExported ? undefined : { kind: "exportWent", text: `the export of ${object} is not imported` };
 }
 
-function whyNotRecovered(state: ObservedState, situation: Situation): string | undefined {
+function whyNotRecovered(state: ObservedState, situation: Situation): Reason | undefined {
   if (state.code === undefined) return undefined;
   const { recorded = "condition", replacedBy = [] } = kindOf(state.code);
   const isPeer = (name: string | undefined): boolean =>
@@ -87,28 +116,39 @@ function whyNotRecovered(state: ObservedState, situation: Situation): string | u
     const isSameCluster = object === state.object || (!isPeer(object) && !isPeer(state.object));
     return service === state.service && attached === state.attached && isSameCluster;
   });
-  return successor === undefined ? JUDGES[recorded](state, situation) : `${successor.code} applies now`;
+  return successor === undefined
+    ? JUDGES[recorded](state, situation)
+    : { kind: successor.code, text: `${successor.code} applies now` };
 }
 
-function judgePath({ object }: State, { members }: Situation): string | undefined {
+function judgeTraffic({ service }: State, { hasPauseJustBegun, health }: Situation): Reason | undefined {
+  if (hasPauseJustBegun) return { kind: "pause", text: "the checks are paused" };
+  return service && health.hasLapsed({ service }) ? LAPSED : undefined;
+}
+
+function judgePath({ object }: State, { members }: Situation): Reason | undefined {
   const { state = "notChecked" } = members.find(({ cluster }) => cluster === object)?.path ?? {};
   if (state === "working") return undefined;
   return state === "broken"
-    ? `${object} gets no traffic, and the path is still broken`
-    : `the state of the path is "${PATH_TEXTS[state]}"`;
+    ? { kind: "pathUnused", text: `${object} gets no traffic, and the path is still broken` }
+    : { kind: "notObserved", text: `the state of the path is "${PATH_TEXTS[state]}"` };
 }
 
 /** Pods have recovered only if one is still ready, because a check also stops reporting pods that are removed or not ready. */
 function judgePods(
   { code, object, failedPods }: ObservedState,
-  { self, members, table }: Situation,
-): string | undefined {
-  if (failedPods === undefined) return "this replica does not observe it";
+  { self, members, table, health }: Situation,
+): Reason | undefined {
+  if (failedPods === undefined) return { kind: "notObserved", text: "this replica does not observe it" };
   if (listFailedPods({ code: code!, object: object! }, members).length > 0)
-    return "another problem reports these pods";
+    return { kind: "otherProblem", text: "another problem reports these pods" };
   const cluster = members.some((each) => each.cluster === object) ? object! : self;
-  const isAnyReady = failedPods.some((pods) => hasReadyEndpoint(table, cluster, pods));
-  return isAnyReady ? undefined : "the failed pods are gone, or are no longer ready";
+  const ready = failedPods.filter((pods) => hasReadyEndpoint(table, cluster, pods));
+  if (ready.length === 0)
+    return { kind: "podsRemoved", text: "the failed pods are gone, or are no longer ready" };
+  // `NodeDown` comes from the node check, which has no findings about pods.
+  const isOfLocalPods = cluster === self && code !== "NodeDown";
+  return isOfLocalPods && ready.every((pods) => health.hasLapsed(pods)) ? LAPSED : undefined;
 }
 
 function hasReadyEndpoint(table: Table, cluster: string, { service, node, address }: FailedPods): boolean {
@@ -120,4 +160,18 @@ function hasReadyEndpoint(table: Table, cluster: string, { service, node, addres
     const exporter = imported?.clusters.find((each) => each.cluster === cluster);
     return exporter?.endpoints.some(({ endpoint }) => endpoint.ready && isMeant(endpoint));
   });
+}
+
+/** Corrects the cause of a move if the local pods get their traffic back only because their findings have lapsed. */
+export function withLapsedFindings(
+  move: Move,
+  service: ServiceName,
+  self: ClusterId,
+  health: HealthCheck,
+): Move {
+  const isLocalRecovery = ({ cluster, meaning }: Cause): boolean =>
+    cluster === self && meaning === "recovery";
+  if (!move.causes.some(isLocalRecovery) || !health.hasLapsed({ service })) return move;
+  const lapsed = causeOf(LAPSED.kind, `in ${self}, ${LAPSED.text}`, self);
+  return { ...move, causes: move.causes.map((cause) => (isLocalRecovery(cause) ? lapsed : cause)) };
 }

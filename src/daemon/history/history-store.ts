@@ -192,8 +192,9 @@ export class HistoryStore {
   /** If the object is deleted or damaged while this process runs, the next write restores it from memory. */
   #beginAgain(isDamaged: boolean): void {
     const sinceMs = this.#recordedSinceMs;
+    const message = "The stored history was damaged, so earlier entries are lost";
     if (isDamaged && !this.isLoaded)
-      this.add([gapEntry(sinceMs, sinceMs, "The stored history was damaged, so earlier entries are lost")]);
+      this.add([{ ...gapEntry(sinceMs, sinceMs), message, causes: [{ kind: "damaged" }] }]);
     this.#storedUntilMs ??= sinceMs;
   }
 

@@ -62,7 +62,7 @@ test("--since TIME is exact in each usual notation, although the daemon's clock 
     leader: {
       history: async (query) =>
         documentOf(
-          changes.map((each) => ({ ...each, message: each.service!, causes: undefined })),
+          changes.map((each) => ({ ...each, message: each.service!, causes: [{ kind: each.service! }] })),
           atMs + 5_000,
           query,
         ),

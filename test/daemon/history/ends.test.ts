@@ -1,6 +1,8 @@
 /** The end of a problem or a drain is a recovery only if what had failed works again. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DEFAULT_RULES } from "../../../src/model/failover.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
 import type { PathView } from "../../../src/model/path.ts";
 import { Network } from "../../health/network.ts";
 import { MEMBERS } from "../../kubernetes/world.ts";
@@ -38,6 +40,43 @@ for (const [what, end] of [
     assert.match(first, /^! EndpointsUnreachable: .*10\.1\.2\.1:8080 of shop\/cart refuses connections/);
     assert.deepEqual(rest, [end]);
   });
+
+for (const [what, result] of [
+  ["node is silent", "timedOut"],
+  ["program refuses", "refused"],
+] as const)
+  for (const seconds of [6, 20])
+    test(`a pod whose ${what} has not recovered because the leader's node is cut off for ${seconds} s`, async () => {
+      const WEB = parseServiceName("shop/web");
+      await using east = new RecordingCluster();
+      east.network = new Network(east.clock, seededRandom("pods"));
+      east.cluster.setRules(CART, DEFAULT_RULES);
+      east.cluster.setPods(CART, PODS.slice(2));
+      east.cluster.serve(WEB, false);
+      east.cluster.setPods(
+        WEB,
+        PODS.map((pod) => ({ ...pod, address: `${pod.address}0` })),
+      );
+      await east.start();
+      await east.pass(20);
+      let isCutOff = false;
+      east.network.fail(() => isCutOff);
+      const repair = east.network.fail(({ host }) => host.startsWith("10.1.2."), result);
+      await east.pass(30);
+      isCutOff = true;
+      await east.pass(seconds);
+      isCutOff = false;
+      await east.pass(60);
+      const listRecoveries = async () =>
+        (await linesWith(east, "✓")).filter((line) => !line.includes("NodePodsSilent"));
+      assert.deepEqual(await listRecoveries(), []);
+      repair();
+      await east.pass(120);
+      assert.match(
+        (await listRecoveries()).toSorted().join("\n"),
+        /^✓ EndpointsUnreachable of east is over\n✓ shop\/cart: Traffic moved from west .*$/,
+      );
+    });
 
 for (const [what, pods, inconclusive, end] of [
   ["the node responds", PODS, [], "✓ NodeDown is over"],

@@ -6,7 +6,11 @@ import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import { fields, text } from "../../../src/text/json.ts";
+import { Network } from "../../health/network.ts";
+import { EXPORTS } from "../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
+import { PROBE } from "../../sim/failover/settings.ts";
+import { seededRandom } from "../../sim/world/random.ts";
 import { RecordingCluster } from "./recording-cluster.ts";
 
 const METRICS = { name: "metrics", protocol: "TCP", port: 9090 } as const;
@@ -24,7 +28,7 @@ function podsOf(network: number, ready: number, total: number): readonly Endpoin
 }
 
 async function listMoves(east: RecordingCluster): Promise<readonly string[]> {
-  return (await east.lines()).filter((line) => /Traffic moved|failover|A failure/.test(line));
+  return (await east.lines()).filter((line) => /Traffic (moved|stays)|failover|A failure/.test(line));
 }
 
 async function listOngoing(east: RecordingCluster): Promise<readonly string[]> {
@@ -115,6 +119,66 @@ test("a standby that is scaled to zero is no failure when it is wanted later", a
   east.cluster.setRules(CART, undefined);
   await east.pass(60);
   assert.deepEqual(await east.lines(), []);
+});
+
+test("a broken standby that is scaled to zero is no failure when the primary is drained later", async () => {
+  await using east = new RecordingCluster();
+  east.cluster.setRules(CART, DEFAULT_RULES);
+  await east.start();
+  for (const pods of [podsOf(2, 0, 1), []]) {
+    east.setWest({ pods });
+    await east.pass(40);
+  }
+  east.cluster.setMember(EAST, { drain: {} });
+  await east.pass(60);
+  assert.deepEqual(await listMoves(east), [
+    "- shop/cart: Traffic stays in east as a last resort: east is draining (set by that cluster)",
+  ]);
+});
+
+test("traffic that has no other cluster stays in an unreachable one, and the entries say so", async () => {
+  await using east = new RecordingCluster();
+  east.api.remove(EXPORTS, CART);
+  await east.start();
+  for (const verdict of ["unreachable", "connected"] as const) {
+    east.setWest({ verdict });
+    await east.pass(40);
+  }
+  assert.deepEqual(await listMoves(east), [
+    "! shop/cart: Traffic stays in west as a last resort: west is unreachable",
+    "✓ shop/cart: Traffic stays in west, no longer as a last resort: west is reachable again (after 40 s)",
+  ]);
+});
+
+test("a failover that continues after a drain of the failed cluster names the failed pods", async () => {
+  await using east = new RecordingCluster();
+  east.network = new Network(east.clock, seededRandom("pods"));
+  east.cluster.setPods(CART, podsOf(1, 2, 2));
+  east.setWest({ isExported: false });
+  await east.start();
+  await east.pass(10);
+  east.network.fail(({ host, port }) => host.startsWith("10.1.0.") && port === 8080, "refused");
+  await east.pass(20);
+  east.cluster.setMember(EAST, { drain: {} });
+  await east.pass(20);
+  assert.deepEqual(await listOngoing(east), [
+    "! shop/cart: The failover continues: 2 of 2 ready endpoints of east refuse connections (ongoing)",
+  ]);
+});
+
+test("a failover that ends because a new policy has no probes has not recovered", async () => {
+  await using east = new RecordingCluster();
+  east.network = new Network(east.clock, seededRandom("pods"));
+  east.cluster.setRules(CART, { ...ONLY_WEST, after: "rest", probe: PROBE });
+  await east.start();
+  await east.pass(10);
+  east.network.hangs = ({ host }) => host === "10.2.0.1";
+  await east.pass(40);
+  east.cluster.setRules(CART, { ...ONLY_WEST, after: "rest" });
+  await east.pass(40);
+  const [failure = "", ...rest] = await listMoves(east);
+  assert.match(failure, /^! shop\/cart: Traffic moved from cluster west to east/);
+  assert.match(rest.join("\n"), /^- shop\/cart: Traffic moved from east .* to cluster west: .* was changed$/);
 });
 
 test("the failover continues if an unreachable cluster returns without pods", async () => {
@@ -345,4 +409,50 @@ test("a port that only the own pods have does not hide the failover of an attach
     new Set(headlines.map(({ label }) => label)),
     new Set(["no working endpoint for port metrics (clients in east)"]),
   );
+});
+
+/** Service shop/cart has own pods, and is attached to its import, whose policy prefers west. */
+async function withAttachedStandby(): Promise<RecordingCluster> {
+  const east = new RecordingCluster();
+  east.cluster.setRules(CART, { ...ONLY_WEST, after: "rest" });
+  east.cluster.annotate("cart", { "causeway.dev/attach": "cart" });
+  await east.start();
+  await east.pass(40);
+  return east;
+}
+
+/** The Events `TrafficMoved` of the attached Service. */
+function listServiceEvents({ api }: RecordingCluster): readonly string[] {
+  return api
+    .keys("events")
+    .map((key) => api.get("events", key)!)
+    .filter(
+      ({ reason, involvedObject }) => reason === "TrafficMoved" && fields(involvedObject).kind === "Service",
+    )
+    .map(({ type, message }) => `${text(type)}: ${text(message).split(": ")[1]}`);
+}
+
+test("the moves of an attached Service name the deletion and the creation of its own export", async () => {
+  await using east = await withAttachedStandby();
+  east.api.remove(EXPORTS, CART);
+  await east.pass(60);
+  east.api.put(EXPORTS, { metadata: { namespace: "shop", name: "cart" }, spec: {} });
+  await east.pass(60);
+  const moves = (await listMoves(east)).filter((line) => line.startsWith("- Service "));
+  assert.deepEqual(
+    moves.map((line) => line.split(": ")[2]),
+    ["east no longer exports it", "east exports it again"],
+  );
+});
+
+test("the failure of an attached Service's own pods is a Warning, also if its policy prefers another cluster", async () => {
+  await using east = await withAttachedStandby();
+  for (const ready of [0, 1]) {
+    east.cluster.setPods(CART, podsOf(1, ready, 1));
+    await east.pass(60);
+  }
+  assert.deepEqual(listServiceEvents(east), [
+    "Warning: east has 0 of 1 endpoints ready",
+    "Normal: east has 1 of 1 endpoints ready",
+  ]);
 });

@@ -122,7 +122,7 @@ test("findShift explains why nearer clusters are not used", () => {
   };
   const draining = seen({ restriction: { kind: "draining", by: "itself", reason: "" } });
   const shift = shiftBetween(seen({}), draining);
-  assert.deepEqual([shift?.direction, shift?.to], ["away", "last resort: east (draining)"]);
+  assert.deepEqual([shift?.direction, shift?.to], ["away", "east (last resort, draining)"]);
   const drains = "is draining (set by that cluster)";
   assert.equal(shift?.cause, `east ${drains}; west ${drains}`);
   const ended = shiftBetween(seen({}), seen({}, states.slice(1)));
@@ -264,8 +264,8 @@ test("findShift reports each failure of a service without a policy, until only a
   });
   assert.deepEqual(found, [
     `away from east, west to east: ${since}`,
-    `away from east to last resort: west (unreachable): east has no endpoints`,
-    "back from last resort: west (unreachable) to east: east has 1 of 1 endpoints ready",
+    `away from east to west (last resort, unreachable): east has no endpoints`,
+    "back from west (last resort, unreachable) to east: east has 1 of 1 endpoints ready",
     "back from east to east, west: west is reachable again",
   ]);
 });

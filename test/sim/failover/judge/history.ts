@@ -30,6 +30,7 @@ const WORDINGS: readonly Wording[] = [
     names: [],
     isRecovery: true,
   },
+  { pattern: /can no longer judge/, names: [], isRecovery: true },
   { pattern: /unreachable, and/, names: ["breakPods", "replace"] },
   { pattern: /unreachable/, names: ["disconnect"] },
   { pattern: /primary|standby/, names: ["promote", "replace", "refuse", "unexport", "restart", "grant"] },
@@ -106,7 +107,9 @@ export function judgeHistory(script: Script, report: Report, expectations: Expec
  */
 function mayBeSettled(message: string): boolean {
   const causes = causesOf(message);
-  const drained = /^Traffic moved from last resort: (\S+) \(draining\) to last resort/.exec(message)?.[1];
+  const drained = /^Traffic moved from (\S+) \(last resort, draining\) to [^:(]* \(last resort/.exec(
+    message,
+  )?.[1];
   return causes.includes("the checks are paused") || causes.every((text) => text.startsWith(`${drained} `));
 }
 
@@ -122,9 +125,7 @@ function findOmissions(
       message.startsWith("Traffic") &&
       (attached ? services.some((each) => each.endsWith(`/${client}`)) : client === "import"),
   );
-  const ofOtherPorts = moves.filter(({ message }) =>
-    /^[^:]* for port admin\b/.test(message.replaceAll("last resort:", "")),
-  );
+  const ofOtherPorts = moves.filter(({ message }) => /^[^:]* for port admin\b/.test(message));
   const unrecorded = [
     { atMs: 0, endMs: Math.max(beganMs, ...dropped.map(({ untilMs }) => untilMs)) },
     ...entries.filter(({ kind }) => kind === "gap"),
@@ -181,9 +182,10 @@ function findOmissions(
 /** The origin and the destination of a move, each as a list of clusters that can end with `2 more`. */
 function endsOf({ message }: ReportedEntry, own: string): readonly [string[], string[]] {
   const plain = message
-    .replaceAll(/last resort: | \([^)]*\)| \d+ %| for ports? [^:;.]*/g, "")
+    .replaceAll(/(, no longer)? as a last resort| \([^)]*\)| \d+ %| for ports? [^:;.]*/g, "")
     .replaceAll("own cluster", own);
-  const [, from = "", to = ""] = /moved from (.*?) to ([^:;.]*)/.exec(plain) ?? [];
+  const [, from = "", to = from] =
+    /moved from (.*?) to ([^:;.]*)/.exec(plain) ?? /stays in ([^:;.]*)/.exec(plain) ?? [];
   const listOf = (text: string): string[] =>
     text === "nothing" ? [] : [...new Set(text.replaceAll("cluster ", "").split(/, | and /))];
   return [listOf(from), listOf(to)];
@@ -238,8 +240,7 @@ function listEarlierSteps(entry: ReportedEntry, entries: readonly ReportedEntry[
 }
 
 function causesOf(message: string): readonly string[] {
-  const [, causes] =
-    /^.*?(?<!last resort): (.*)$/.exec(message.replace(/\. Writes to Kubernetes.*/, "")) ?? [];
+  const [, causes] = /^.*?: (.*)$/.exec(message.replace(/\. Writes to Kubernetes.*/, "")) ?? [];
   // The text of a refused address has advice of its own.
   const parts = causes?.replace(/(cannot be used from here) \(.*\)/, "$1").split("; ") ?? [];
   return parts.filter((text) => !text.startsWith("the failover continues"));
