@@ -87,7 +87,7 @@ test("the timeline begins with last night's incident, draws a day to scale, and 
 
 test("a bar of the timeline shows only those parts of its label that fit whole", async () => {
   const nowMs = Date.now();
-  const changes = [2, 45, 300].flatMap((seconds) => [
+  const changes = [2, 50, 300].flatMap((seconds) => [
     change(`shop/s${seconds}`, nowMs - (seconds + 10) * 1_000),
     change(`shop/s${seconds}`, nowMs - 10_000 + seconds, "ok"),
   ]);
@@ -112,7 +112,7 @@ test("a bar of the timeline shows only those parts of its label that fit whole",
     return shown;
   };
   assert.equal(await shownIn("s2"), "");
-  assert.match(await shownIn("s45"), /^45 s(: failed over)?$/);
+  assert.match(await shownIn("s50"), /^50 s(: failed over)?$/);
   assert.equal(await shownIn("s300"), "5 min: failed over (clients in east)");
   await inspectPage(page, "history-labels");
 });
