@@ -161,7 +161,11 @@ async function checkAll(session: Session, groups: readonly Group[]): Promise<rea
   );
   const statuses = answered.map(({ status }) => status);
   const views = statuses.map(policyViewOf);
-  const identities = answered.map(({ context, status }) => ({ context, self: status.self }));
+  const identities = answered.map(({ context, status }) => ({
+    context,
+    self: status.self,
+    peers: status.peers,
+  }));
   const added = new Map(
     identities.map((each, at) => [
       each.context,

@@ -17,7 +17,7 @@ export async function readIdentities(
   const identities = await mapClusters(answered, async ({ context }) => {
     const daemon = await session.daemon(context);
     const status = await daemon.kubectl.api.unlessFailed(daemon.status(), NOT_IDENTIFIED);
-    return status ? [{ context, self: status.self }] : [];
+    return status ? [{ context, self: status.self, peers: status.peers }] : [];
   });
   return identities.flat();
 }

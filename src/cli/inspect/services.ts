@@ -92,7 +92,7 @@ async function readAll(
         throw new Error(`You may not query the daemon. For the services of your namespace, run: ${command}`);
       });
       if (session.options.contexts.length > 1) policies.set(daemon.context, policyViewOf(status));
-      identities.set(daemon.context, { context: daemon.context, self: status.self });
+      identities.set(daemon.context, { context: daemon.context, self: status.self, peers: status.peers });
       return readServices(await withReplicaProblems(daemon, status), namespace);
     },
     (error) => (error instanceof DaemonDownError ? "critical" : "unknown"),

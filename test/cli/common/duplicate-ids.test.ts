@@ -83,6 +83,19 @@ for (const [name, override] of [
     await expectCommand(`status ${BOTH}`, 0);
   });
 
+test("no command reports equal ids in two clustersets that have the same name, but no common peer", async (t) => {
+  const withOwnNorth: StatusChanges = (healthy) => ({
+    ...asWest()(healthy),
+    members: [
+      member("west", { self: true }),
+      member("north", { addresses: [`north-of-${healthy.self.cluster}.example:7300`] }),
+    ],
+  });
+  await twoClusters(t, withOwnNorth, sourcesOf);
+  for (const [line] of REPORTS) assert.doesNotMatch(await outputOf(line), /DuplicateClusterId/, line);
+  await expectCommand(`status ${BOTH}`, 0);
+});
+
 test("whatif counts the pods of each clusterset apart, and drain does not blame the ids", async (t) => {
   await twoClusters(
     t,
