@@ -182,11 +182,13 @@ step("drain refuses to drain west while cart-west exists", async () => {
 });
 
 step("the share of cart-west stays with a lost west", async () => {
-  await using _off = await unplug(west.facts.nodes);
-  await untilPasses("east to report west as unreachable", async () =>
-    assert.match(await east.kubectl.ok("get clustersetmember west"), /Unreachable/i),
+  // Both backends then lead to west, so responses of east show that the loss has reached Envoy.
+  await setPolicy(PREFER_WEST);
+  await untilPasses("responses of only west", async () =>
+    assert.deepEqual(await sampleResponses(), { east: 0, west: SAMPLE_SIZE }),
   );
-  await untilPasses("the share of west to fail", async () => {
+  await using _off = await unplug(west.facts.nodes);
+  await untilPasses("only the share of cart-west to fail", async () => {
     const responses = await sampleResponses();
     assert.equal(responses.west, 0);
     assertTenPercent(SAMPLE_SIZE - responses.east);
@@ -194,6 +196,7 @@ step("the share of cart-west stays with a lost west", async () => {
 });
 
 step("west gets no request if the route lists cart-west last", async () => {
+  await setPolicy({});
   await untilPasses("west to get its share again", async () =>
     assertTenPercent((await sampleResponses()).west),
   );
