@@ -323,6 +323,15 @@ test("NodeCheck.isReadyNodeDown is true until Kubernetes reports the node as not
   assert.deepEqual([cluster.down, cluster.check.isReadyNodeDown], [["a-1"], false]);
 });
 
+test("NodeCheck.isReadyNodeDown is false while the only node that is down waits for the end of its hold", async () => {
+  using cluster = await started({ a: 3 });
+  cluster.fail(["a-1"]);
+  await cluster.clock.advance(4_000);
+  cluster.silent.clear();
+  await cluster.clock.advance(2_000);
+  assert.deepEqual([cluster.check.states.held, cluster.check.isReadyNodeDown], [["a-1"], false]);
+});
+
 test("NodeCheck marks nodes that an egress policy omits only if no pod responds, and for at most two minutes", async () => {
   const workers = ["a-0", "a-1", "a-2", "a-3"];
   using cluster = await started({ a: 4, controlPlane: 3 }, workers);

@@ -101,6 +101,34 @@ test("the hold of a node that has returned is reported as a hold, and nothing is
   assert.deepEqual([scene.reached().includes("10.1.3.1"), await scene.listProblems()], [true, []]);
 });
 
+for (const [downMs, upMs] of [
+  [6_000, 10_000],
+  [1_000, 9_000],
+] as const) {
+  test(`status reports a node without a break if it is down for ${downMs} ms in every ${downMs + upMs} ms`, async () => {
+    await using scene = await startWithNodes({ cart: podsOn(1, 1, 2, 3) });
+    using check = await checkNodes(scene);
+    const dropOut = async (forMs: number, expectation?: () => void) => {
+      const repair = scene.network.fail(isOnThirdMachine);
+      await scene.run(forMs, expectation);
+      repair();
+    };
+    const expectReport = () => assert.deepEqual(listCodes(check), ["NodeDown"]);
+    await dropOut(6_000);
+    await scene.run(upMs);
+    await dropOut(downMs);
+    for (let left = 2; left > 0; left -= 1) {
+      await scene.run(upMs, expectReport);
+      await dropOut(downMs, expectReport);
+    }
+    await scene.run(17_000);
+    assert.deepEqual(listCodes(check), []);
+    await dropOut(6_000);
+    await scene.run(2_000);
+    assert.deepEqual(check.states.held, ["node-3"], "a later single outage ends with an ordinary hold");
+  });
+}
+
 test("a node is not held if Kubernetes had taken its pods out of use", async () => {
   const pods = podsOn(1, 1, 2, 3);
   await using scene = await startWithNodes({ cart: pods });
