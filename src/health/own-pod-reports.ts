@@ -77,7 +77,8 @@ function listSilentPods(
   const isReported = (pod: Target): boolean => {
     const { host: address, port, node } = pod;
     const group = pod.group!;
-    if ((node && silentNodes.has(node)) || isWhollySilent(group)) return true;
+    if (node && silentNodes.has(node)) return true;
+    if (isWhollySilent(group) && describeUnexplained(group).length > 0) return true;
     if (node === undefined && isMarkedAsFailed(pod, table)) return true;
     const endpoint = { address, family: group.family, ...(node && { node: node.name }) };
     const findingsOf = Findings.of(findings).forService(group.service.name);

@@ -57,6 +57,7 @@ export class Scene {
       name: parseServiceName(`${namespace}/cart`),
       groups: [],
       localPorts: [],
+      sharedPorts: [],
       usedPorts: ["http"],
     };
     return new Group(this.peer, service, "http", "IPv4");

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { HostPort } from "../../../../src/model/network/host-port.ts";
 import { addressesOf, among } from "../../../health/world.ts";
 import { CART, makeEndpoint } from "../../../resolve/builders.ts";
-import { expectLeft, isLocal, onNodes, podsOn, startScene } from "./local-layout.ts";
+import { expectLeft, isLocal, onNodes, podsOn, startScene, WEB } from "./local-layout.ts";
 import { ENDPOINT_MS, type OwnScene } from "./own-scene.ts";
 
 const THREE = { cart: podsOn(1, 1, 2, 3), web: podsOn(2, 1, 2, 3) };
@@ -29,6 +29,21 @@ test("a broken node stays out while its pod is replaced, and a pod elsewhere is 
     await expectLeft(scene, "10.1.3.2", forMs);
   }
 });
+
+for (const hasRestarted of [false, true]) {
+  test(`clients leave a broken node again after the only other replica was unready${hasRestarted ? ", also after a restart" : ""}`, async () => {
+    const pods = podsOn(1, 1, 3);
+    await using scene = await startScene({ cart: pods, web: podsOn(2, 1, 2) });
+    scene.network.fail(onNodes(3));
+    await expectLeft(scene, "10.1.3.1");
+    if (hasRestarted) await scene.restart();
+    await expectLeft(scene, "10.1.3.1");
+    scene.cluster.setPods(CART, pods.with(0, { ...pods[0]!, ready: false, serving: false }));
+    await scene.run(5_000);
+    scene.cluster.setPods(CART, pods);
+    await expectLeft(scene, "10.1.3.1", 20_000);
+  });
+}
 
 test("a pod that has refused stays out while it is silent, and other pods of its service respond", async () => {
   await using scene = await startScene(THREE);
@@ -120,14 +135,39 @@ test("clients leave a pod on a broken node that an operator lists in its own End
   assert.deepEqual(scene.reached(), ["10.1.1.1", "10.1.2.1"]);
 });
 
-test("clients leave a broken node again soon after an outage of the leader's node", async () => {
-  await using scene = await startScene({ cart: podsOn(1, 1, 2, 3, 4, 5), web: podsOn(2, 1, 2, 3, 4, 5) });
+for (const hasRestarted of [false, true]) {
+  test(`clients leave a broken node again soon after an outage of the leader's node${hasRestarted ? ", also after a restart" : ""}`, async () => {
+    await using scene = await startScene({ cart: podsOn(1, 1, 2, 3, 4, 5), web: podsOn(2, 1, 2, 3, 4, 5) });
+    scene.network.fail(onNodes(5));
+    await expectLeft(scene, "10.1.5.1");
+    if (hasRestarted) await scene.restart();
+    await expectLeft(scene, "10.1.5.1");
+    const repair = scene.network.fail(onNodes(2, 3, 4));
+    await scene.run(20_000);
+    repair();
+    await expectLeft(scene, "10.1.5.1", 5_500);
+  });
+}
+
+test("after an outage of the leader's node, the pods of all namespaces leave a broken node again", async () => {
+  await using scene = await startScene({ cart: podsOn(1, 1, 5), web: podsOn(2, 2, 3, 4, 5) });
   scene.network.fail(onNodes(5));
   await expectLeft(scene, "10.1.5.1");
-  const repair = scene.network.fail(onNodes(2, 3, 4));
-  await scene.run(20_000);
+  const repair = scene.network.fail(onNodes(1, 3, 4));
+  await scene.run(8_000);
   repair();
-  await expectLeft(scene, "10.1.5.1", 5_500);
+  await expectLeft(scene, "10.1.5.1", 7_000);
+  assert.ok(!scene.reached(WEB).includes("10.1.5.2"));
+});
+
+test("status warns if a restarted daemon is left with only the pod on a broken node", async () => {
+  await using scene = await startScene({ cart: podsOn(1, 1, 3), web: podsOn(2, 1, 2) });
+  scene.network.fail(onNodes(3));
+  await expectLeft(scene, "10.1.3.1");
+  scene.cluster.setPods(CART, podsOn(1, 3));
+  await scene.restart();
+  await scene.run(ENDPOINT_MS);
+  assert.deepEqual(await scene.listProblems(), [`warning EndpointsSilent ${CART}`]);
 });
 
 test("clients leave a local VM that times out, also after a restart and an outage of the daemon's node, until it responds again", async () => {

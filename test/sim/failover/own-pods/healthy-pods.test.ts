@@ -85,6 +85,19 @@ for (const [what, result, web, canary] of [
   });
 }
 
+test("a canary takes no traffic from the stable pods after an outage of the leader's node", async () => {
+  const [stable, canary] = [podsOn(1, 4, 5), podsOn(1, 1)];
+  await using scene = await startScene({ cart: stable, web: podsOn(2, 1, 2, 3) });
+  scene.network.fail(onNodes(4, 5));
+  await scene.run(5_000);
+  scene.cluster.setPods(CART, [...stable, ...canary]);
+  await scene.run(15_000);
+  const repair = scene.network.fail(onNodes(2, 3));
+  await scene.run(8_000);
+  repair();
+  await expectAtHome(scene, [...stable, ...canary]);
+});
+
 test("a pod that stalls now and then keeps its traffic", async () => {
   await using scene = await startScene(FIVE);
   for (let round = 0; round < 3; round += 1) {

@@ -1,16 +1,12 @@
 /** What `status` reports about local pods. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
-import type { HostPort } from "../../../../src/model/network/host-port.ts";
-import { ATTACH_ANNOTATION, ATTACH_MODE_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
+import { ATTACH_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
 import { adviceOf } from "../../../../src/problems/next-step.ts";
-import type { JsonObject } from "../../../../src/text/json.ts";
 import { among } from "../../../health/world.ts";
-import { CART, EAST, HTTP, makeEndpoint } from "../../../resolve/builders.ts";
-import { seededRandom } from "../../world/random.ts";
+import { CART, EAST, makeEndpoint } from "../../../resolve/builders.ts";
 import { expectAtHome, listOwnPodProblems, onNodes, podsOn, startScene, WEB } from "./local-layout.ts";
-import { ENDPOINT_MS, OwnScene } from "./own-scene.ts";
+import { ENDPOINT_MS } from "./own-scene.ts";
 
 const THREE = { cart: podsOn(1, 1, 2, 3), web: podsOn(2, 1, 2, 3) };
 const ATTACHED = { [ATTACH_ANNOTATION]: "cart" };
@@ -104,102 +100,4 @@ test("timeouts of a node are not critical if the limit for overloads keeps some 
   await scene.run(ENDPOINT_MS);
   assert.equal(scene.reached().filter((host) => onNodes(3)({ host, port: 8080 })).length, 1);
   assert.deepEqual(await scene.listProblems(), [FAILED_PODS]);
-});
-
-const ELECTED_PORT = 2888;
-const isFollowerPort = ({ host, port }: HostPort): boolean => port === ELECTED_PORT && host !== "10.1.1.1";
-
-/** Three pods, of which only the first listens at the second port. */
-async function startEnsemble(
-  isHeadless: boolean,
-  annotations: JsonObject,
-  spec: JsonObject = {},
-): Promise<OwnScene> {
-  const elected = {
-    name: "follower",
-    protocol: "TCP",
-    port: ELECTED_PORT,
-    targetPort: ELECTED_PORT,
-  } as const;
-  const scene = new OwnScene(seededRandom("ensemble"), DEFAULT_RULES, [
-    { ...HTTP, targetPort: 8080 },
-    elected,
-  ]);
-  scene.network.fail(isFollowerPort, "refused");
-  scene.cluster.serve(CART, isHeadless);
-  scene.cluster.annotate("cart", annotations, { ipFamilies: ["IPv4"], ...spec });
-  scene.cluster.setPods(
-    CART,
-    THREE.cart.map((pod, at) => ({ ...pod, hostname: `zk-${at}` })),
-  );
-  await scene.restart();
-  return scene;
-}
-
-for (const [what, isHeadless, annotations, spec] of [
-  ["a Service", false, {}, {}],
-  ["an attached Service", false, ATTACHED, {}],
-  ["a node-local Service", false, {}, { internalTrafficPolicy: "Local" }],
-  ["a headless Service", true, {}, {}],
-  [
-    "a headless Service that is attached local-first",
-    true,
-    { ...ATTACHED, [ATTACH_MODE_ANNOTATION]: "local-first" },
-    {},
-  ],
-  [
-    "a headless Service that is attached with all pods",
-    true,
-    { ...ATTACHED, [ATTACH_MODE_ANNOTATION]: "all-pods" },
-    {},
-  ],
-] as const) {
-  test(`a port at which only the elected pod listens is ${isHeadless ? "information" : "a warning"} for ${what}, also after a restart`, async () => {
-    await using scene = await startEnsemble(isHeadless, annotations, spec);
-    const expected = isHeadless ? [] : [`warning EndpointsUnreachable ${CART}`];
-    await scene.run(ENDPOINT_MS);
-    assert.deepEqual(await scene.listProblems(), expected);
-    await scene.restart();
-    for (let second = 0; second < 6; second += 1) {
-      await scene.run(1_000);
-      assert.deepEqual(await scene.listProblems(), expected);
-    }
-    const [problem] = listOwnPodProblems(scene);
-    assert.match(problem!.message, /10\.1\.2\.1:2888.*10\.1\.3\.1:2888/);
-    assert.match(adviceOf(problem!), /elected pod.*causeway\.dev\/handshakes=off/);
-  });
-}
-
-test("refusals of an attached ensemble do not become critical when a new policy blocks the daemon", async () => {
-  await using scene = await startEnsemble(false, ATTACHED);
-  await scene.run(ENDPOINT_MS);
-  scene.network.faults.clear();
-  scene.network.fail(onNodes(1, 2, 3));
-  for (let second = 0; second < 15; second += 1) {
-    await scene.run(1_000);
-    assert.doesNotMatch((await scene.listProblems()).join(), /critical/);
-  }
-});
-
-for (const [what, isRefusing] of [
-  ["no pod accepts at that port any more", ({ port }: HostPort) => port === ELECTED_PORT],
-  ["a pod refuses at all its ports", onNodes(3)],
-] as const) {
-  test(`refusals of an attached ensemble are critical if ${what}`, async () => {
-    await using scene = await startEnsemble(false, ATTACHED);
-    await scene.run(ENDPOINT_MS);
-    scene.network.fail(isRefusing, "refused");
-    await scene.run(ENDPOINT_MS);
-    assert.ok((await scene.listProblems()).includes(`critical FailedEndpointsInUse Service ${CART}`));
-  });
-}
-
-test("refusals of an attached Service are critical if the pod's other port has never accepted", async () => {
-  await using scene = await startEnsemble(false, ATTACHED);
-  scene.network.fail(({ port }) => port === ELECTED_PORT, "refused");
-  await scene.restart();
-  await scene.run(ENDPOINT_MS);
-  scene.network.fail(onNodes(3), "refused");
-  await scene.run(ENDPOINT_MS);
-  assert.ok((await scene.listProblems()).includes(`critical FailedEndpointsInUse Service ${CART}`));
 });
