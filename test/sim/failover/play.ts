@@ -11,6 +11,7 @@ import { playIsolation } from "./isolation/isolation-world.ts";
 import { SIMULATED_PLANES, type SimulatedPlane } from "./judge/data-planes.ts";
 import { checkLaws } from "./laws/laws.ts";
 import { compareLosses } from "./load-world.ts";
+import { LOCAL_FAULT_STEPS, LocalFaultWorld } from "./local-faults/local-fault-world.ts";
 import { NAME_STEPS, NamesWorld } from "./names-world.ts";
 import { OWN_STEPS, OwnWorld } from "./own-pods/own-world.ts";
 import { PathWorld } from "./path-world.ts";
@@ -48,6 +49,7 @@ export const WORLDS = {
   day: (seed) => play(seed, new DayWorld(`day ${seed}`), DAY_STEPS),
   quiet: (seed) => play(seed, new QuietWorld(`quiet ${seed}`), QUIET_STEPS),
   harmless: (seed) => play(seed, new HarmlessWorld(`harmless ${seed}`), HARMLESS_STEPS),
+  "local-faults": (seed) => play(seed, new LocalFaultWorld(`local faults ${seed}`), LOCAL_FAULT_STEPS),
   incidents: (seed) => play(seed, new IncidentWorld(`incidents ${seed}`), INCIDENT_STEPS),
   terms: (seed) => play(seed, new TermWorld(`terms ${seed}`), TERM_STEPS),
   takeovers: (seed) => play(seed, new TakeoverWorld(`takeovers ${seed}`), TAKEOVER_STEPS),

@@ -77,6 +77,14 @@ test("compareTraces reports a fifth more writes, if they are at least ten", () =
   assert.deepEqual([compare(119, 100), compare(19, 10)], [[], []]);
 });
 
+test("compareTraces lets an intended difference excuse the writes that save connections", () => {
+  const entry = { name: "moves", lastRelease: "", reason: "" };
+  const list: IntendedDifference[] = [{ ...entry, covers: ({ situation }) => situation === "a fault" }];
+  const today = { ...traceOf([3, { situation: "a fault" }]), writes: new Map([["services", 20]]) };
+  assert.deepEqual(headlinesOf(today, traceOf([3, onRoute(LOSING)]), list), []);
+  assert.deepEqual(headlinesOf(today, traceOf([3, {}]), list), ["today's code makes 20 writes instead of 0"]);
+});
+
 test("findScriptChange finds a script that does something else, or ends at another time", () => {
   const trace = traceOf([3, { situation: "a rollout" }]);
   assert.equal(

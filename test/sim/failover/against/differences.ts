@@ -20,7 +20,7 @@ export interface Difference {
   readonly subject: string;
   /** What the two versions do. */
   readonly detail: string;
-  /** See `ClientFacts.describe`. Empty for writes. */
+  /** See `ClientFacts.describe`. For writes, it is the result of {@link findImprovement}. */
   readonly situation: string;
   readonly atMs: number;
 }
@@ -107,18 +107,25 @@ function describeHarm(differences: readonly Difference[]): readonly string[] {
   return [[`today's code ${differences[0]!.harm} for ${totalMs / 1_000} s longer`, ...lines].join("\n")];
 }
 
+/** Returns the first situation in which today's code loses fewer connections than the release, or an empty text if there is none. */
+function findImprovement(today: Trace, release: Trace): string {
+  const isBetter = (now: Sample, at: number) =>
+    compareSamples(release.samples[at] ?? now, now).some(({ harm }) => harm === "loses connections");
+  return today.samples.find(isBetter)?.situation ?? "";
+}
+
 function describeWrites(
   today: Trace,
   release: Trace,
   isUnintended: (difference: Difference) => boolean,
 ): readonly string[] {
   const lines: string[] = [];
+  const situation = findImprovement(today, release);
   let count = 0;
   for (const [subject, now] of today.writes) {
     const then = release.writes.get(subject) ?? 0;
     const detail = `${now} instead of ${then}`;
-    const isExtra =
-      now > then && isUnintended({ harm: "writes more", subject, detail, situation: "", atMs: 0 });
+    const isExtra = now > then && isUnintended({ harm: "writes more", subject, detail, situation, atMs: 0 });
     if (isExtra) lines.push(`  ${subject}: ${detail}`);
     count += isExtra ? now : Math.min(now, then);
   }

@@ -2,6 +2,7 @@ import { messageOf } from "../../../../src/model/errors.ts";
 import { DAY_STEPS, DayWorld } from "../day/day-world.ts";
 import { HARMLESS_STEPS, HarmlessWorld } from "../harmless/harmless-world.ts";
 import { playIncidents } from "../load-world.ts";
+import { LOCAL_FAULT_STEPS, LocalFaultWorld } from "../local-faults/local-fault-world.ts";
 import { OWN_STEPS, OwnWorld } from "../own-pods/own-world.ts";
 import { PathWorld } from "../path-world.ts";
 import { PATH_STEPS, play, replaceRealTime } from "../play.ts";
@@ -16,6 +17,8 @@ const UNJUDGED = { isJudged: false };
 /** The script of a seed is the one that it has without `--against`. Each function returns the descriptions of its steps. */
 export const SCRIPTS = {
   harmless: (seed) => play(seed, new HarmlessWorld(`harmless ${seed}`, UNJUDGED), HARMLESS_STEPS),
+  "local-faults": (seed) =>
+    play(seed, new LocalFaultWorld(`local faults ${seed}`, UNJUDGED), LOCAL_FAULT_STEPS),
   day: (seed) => play(seed, new DayWorld(`day ${seed}`, UNJUDGED), DAY_STEPS),
   paths: async (seed) => [
     ...(await play(seed, new PathWorld(`paths ${seed}`, UNJUDGED), PATH_STEPS)),

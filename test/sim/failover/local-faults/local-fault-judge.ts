@@ -1,0 +1,179 @@
+import assert from "node:assert/strict";
+import { ATTACH_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
+import type { Problem } from "../../../../src/problems/problem.ts";
+import type { Clock } from "../../../../src/runtime/clock.ts";
+import { fields } from "../../../../src/text/json.ts";
+import { CART, HTTP } from "../../../resolve/builders.ts";
+import { loadVersion } from "../against/version.ts";
+import type { FailoverCluster } from "../cluster.ts";
+import type { Replicas } from "../harmless/replicas.ts";
+import { listReady, type Pod, type Workload } from "../harmless/workloads.ts";
+import type { FaultyWorkloads } from "./faulty-workloads.ts";
+
+/** The time in which the manual promises that a failure is found. */
+export const FOUND_MS = 10_000;
+/** The daemon has tried the repaired pods again, and their hold has ended, even if each step has doubled it. */
+export const RETURN_MS = 100_000;
+/** After all pods of a service were silent, the responses of that service are no evidence against a node for this time. */
+const DISTRUSTED_MS = 10_000;
+/** The daemon has listed a pod that has become ready. */
+const LISTED_MS = 2_000;
+const TODAY = await loadVersion();
+
+interface JudgeOptions {
+  readonly clock: Clock;
+  readonly cluster: FailoverCluster;
+  readonly workloads: FaultyWorkloads;
+  readonly replicas: Replicas;
+}
+
+/** Checks what the clients of east reach, and what `status` reports, while local pods have failed. */
+export class LocalFaultJudge {
+  readonly #clock: Clock;
+  readonly #cluster: FailoverCluster;
+  readonly #workloads: FaultyWorkloads;
+  readonly #replicas: Replicas;
+  /** Since when each rule has been broken without a break. The key names the rule and the pod. */
+  #brokenSinceMs = new Map<string, number>();
+  /** When the daemon last reached no working pod of each service. Traffic may then wait with the standbys for the end of a hold. */
+  readonly #hiddenMs = new Map<Workload, number>();
+  /** When each service last had no working pod. */
+  readonly #downMs = new Map<Workload, number>();
+  /** The pods that have failed at any time. */
+  readonly #everFailed = new Set<Pod>();
+  /** The pods whose failure the daemon can know: they have responded to it, or were left out when it started. */
+  #known = new Set<Pod>();
+  /** The pods that were ready before the fault began, and have been ready ever since. */
+  #witnesses = new Set<Pod>();
+  /** Whether traffic has left the broken node, and the daemon has had no stated reason to forget that. */
+  #isNodeBlamed = false;
+
+  constructor({ clock, cluster, workloads, replicas }: JudgeOptions) {
+    this.#clock = clock;
+    this.#cluster = cluster;
+    this.#workloads = workloads;
+    this.#replicas = replicas;
+  }
+
+  /** A new process knows only the stored findings. */
+  daemonStarts(): void {
+    this.#known = new Set(this.#workloads.all.flatMap((workload) => this.#listLeftOut(workload)));
+    this.#witnesses.clear();
+  }
+
+  /** Must be called every second. */
+  check(): void {
+    this.#updateEvidence();
+    for (const workload of this.#workloads.all) this.#updateOutages(workload);
+    const nowMs = this.#clock.now();
+    const broken = this.#workloads.all.flatMap((workload) => this.#listBrokenRules(workload));
+    this.#brokenSinceMs = new Map(broken.map((rule) => [rule, this.#brokenSinceMs.get(rule) ?? nowMs]));
+    for (const [rule, sinceMs] of this.#brokenSinceMs)
+      if (nowMs - sinceMs >= FOUND_MS) this.#fail(`${rule}, since ${sinceMs / 1_000} s`);
+    for (const workload of this.#workloads.all) {
+      if (this.#elapsedMs(this.#hiddenMs, workload) < RETURN_MS) continue;
+      const avoided = this.#listLeftOut(workload).find((pod) => !this.#everFailed.has(pod));
+      if (avoided !== undefined) this.#fail(`working pods keep their traffic: ${avoided.address}`);
+    }
+  }
+
+  /** Whether all pods have traffic, and `status` reports nothing. */
+  get hasRecovered(): boolean {
+    const leftOut = this.#workloads.all.flatMap((workload) => this.#listLeftOut(workload));
+    return leftOut.length === 0 && this.#listProblems().length === 0;
+  }
+
+  checkRecovery(): void {
+    if (!this.hasRecovered) this.#fail("after the repair, all pods get traffic and nothing is reported");
+  }
+
+  #updateOutages(workload: Workload): void {
+    const working = this.#workloads.listWorking(workload);
+    if (working.length === 0) this.#downMs.set(workload, this.#clock.now());
+    if (working.every((pod) => this.#replicas.isHidden(pod))) this.#hiddenMs.set(workload, this.#clock.now());
+  }
+
+  #elapsedMs(timesMs: ReadonlyMap<Workload, number>, workload: Workload): number {
+    return this.#clock.now() - (timesMs.get(workload) ?? -Infinity);
+  }
+
+  #updateEvidence(): void {
+    const workloads = this.#workloads;
+    const ready = new Set(workloads.all.flatMap(listReady));
+    for (const pod of ready) if (workloads.hasFailed(pod)) this.#everFailed.add(pod);
+    const isBeforeFault = this.#everFailed.size === 0;
+    // The daemon forgets a pod's responses while the pod is unready.
+    this.#known = isBeforeFault ? ready : this.#known.intersection(ready);
+    this.#witnesses = isBeforeFault ? ready : this.#witnesses.intersection(ready);
+    const isOnNode = (pod: Pod) => pod.node === workloads.brokenNode;
+    if (!this.#known.values().some(isOnNode)) this.#isNodeBlamed = false;
+    else this.#isNodeBlamed ||= workloads.all.some((workload) => this.#listLeftOut(workload).some(isOnNode));
+  }
+
+  #listBrokenRules(workload: Workload): readonly string[] {
+    const failed = listReady(workload).filter((pod) => this.#workloads.hasFailed(pod));
+    // A leader that is cut off sees no failure, and its own problem explains that.
+    if (failed.length === 0 || this.#isLeaderCutOff) return [];
+    const reached = this.#cluster.reached(workload.service, HTTP.name);
+    return failed.flatMap((pod) => {
+      const broken = [
+        reached.includes(pod.address) && this.#mustBeLeftOut(workload, pod) && "failed pods are left out",
+        this.#known.has(pod) && !this.#isReported(workload, pod) && "status reports failed pods",
+        this.#mustBeCritical(workload, pod) && !this.#isCritical && "refusals that clients get are critical",
+      ];
+      return broken.flatMap((rule) => (rule ? `${rule}: ${pod.address}` : []));
+    });
+  }
+
+  #mustBeLeftOut(workload: Workload, pod: Pod): boolean {
+    const working = this.#workloads.listWorking(workload);
+    if (this.#workloads.stopped.has(pod)) return working.length > 0;
+    if (!this.#workloads.doMostNodesWork || !this.#known.has(pod)) return false;
+    if (this.#elapsedMs(this.#downMs, workload) < DISTRUSTED_MS) return false;
+    return this.#isNodeBlamed || working.some((each) => this.#witnesses.has(each));
+  }
+
+  /** Causeway cannot leave out the local pods of an attached Service. */
+  #mustBeCritical({ service }: Workload, pod: Pod): boolean {
+    const { annotations } = fields(this.#cluster.api.get("services", service)?.metadata);
+    return service === CART && ATTACH_ANNOTATION in fields(annotations) && this.#workloads.stopped.has(pod);
+  }
+
+  #isReported({ service }: Workload, { address, node }: Pod): boolean {
+    return this.#listProblems().some(
+      ({ object, message }) =>
+        object.endsWith(service) || [service, address, `node-${node}`].some((name) => message.includes(name)),
+    );
+  }
+
+  get #isCritical(): boolean {
+    return this.#listProblems().some(
+      ({ severity, object }) => severity === "critical" && object.endsWith(CART),
+    );
+  }
+
+  get #isLeaderCutOff(): boolean {
+    return this.#workloads.all.flatMap(listReady).some((pod) => this.#replicas.isHidden(pod));
+  }
+
+  #listLeftOut(workload: Workload): readonly Pod[] {
+    const reached = this.#cluster.reached(workload.service, HTTP.name);
+    const isListed = ({ readyMs }: Pod) => this.#clock.now() - readyMs >= LISTED_MS;
+    return listReady(workload).filter((pod) => isListed(pod) && !reached.includes(pod.address));
+  }
+
+  #listProblems(): readonly Problem[] {
+    const problems = TODAY.listProblems(this.#replicas.leader.daemon, this.#clock.wall());
+    return problems.filter(({ severity }) => severity !== "info");
+  }
+
+  #fail(rule: string): never {
+    const routes = this.#workloads.all.map(
+      ({ service }) => `  ${service} reaches ${this.#cluster.reached(service, HTTP.name).join(", ")}`,
+    );
+    const problems = this.#listProblems().map(
+      ({ severity, code, object }) => `  ${severity} ${code} ${object}`,
+    );
+    assert.fail([`${rule}, at ${this.#clock.now() / 1_000} s`, ...routes, ...problems].join("\n"));
+  }
+}
