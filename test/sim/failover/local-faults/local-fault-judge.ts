@@ -47,6 +47,7 @@ export class LocalFaultJudge {
   #witnesses = new Set<Pod>();
   /** Whether traffic has left the broken node, and the daemon has had no stated reason to forget that. */
   #isNodeBlamed = false;
+  #hasRestarted = false;
 
   constructor({ clock, cluster, workloads, replicas }: JudgeOptions) {
     this.#clock = clock;
@@ -57,7 +58,8 @@ export class LocalFaultJudge {
 
   /** A new process knows only the stored findings. */
   daemonStarts(): void {
-    this.#known = new Set(this.#workloads.all.flatMap((workload) => this.#listLeftOut(workload)));
+    this.#known = new Set(this.#listBlamed());
+    this.#hasRestarted = true;
     this.#witnesses.clear();
   }
 
@@ -107,7 +109,7 @@ export class LocalFaultJudge {
     this.#witnesses = isBeforeFault ? ready : this.#witnesses.intersection(ready);
     const isOnNode = (pod: Pod) => pod.node === workloads.brokenNode;
     if (!this.#known.values().some(isOnNode)) this.#isNodeBlamed = false;
-    else this.#isNodeBlamed ||= workloads.all.some((workload) => this.#listLeftOut(workload).some(isOnNode));
+    else this.#isNodeBlamed ||= this.#listBlamed().some(isOnNode);
   }
 
   #listBrokenRules(workload: Workload): readonly string[] {
@@ -130,6 +132,9 @@ export class LocalFaultJudge {
     if (this.#workloads.stopped.has(pod)) return working.length > 0;
     if (!this.#workloads.doMostNodesWork || !this.#known.has(pod)) return false;
     if (this.#elapsedMs(this.#downMs, workload) < DISTRUSTED_MS) return false;
+    // A new process has never reached the node's closed port. It cannot rule out an overload, so it leaves out only half of the pods.
+    const isAtLimit = 2 * this.#listLeftOut(workload).length >= listReady(workload).length;
+    if (this.#hasRestarted && isAtLimit) return false;
     return this.#isNodeBlamed || working.some((each) => this.#witnesses.has(each));
   }
 
@@ -154,6 +159,12 @@ export class LocalFaultJudge {
 
   get #isLeaderCutOff(): boolean {
     return this.#workloads.all.flatMap(listReady).some((pod) => this.#replicas.isHidden(pod));
+  }
+
+  /** The pods that are left out while `status` reports failed endpoints. Without that report, only a hold keeps them out. */
+  #listBlamed(): readonly Pod[] {
+    if (!this.#listProblems().some(({ code }) => code === "EndpointsUnreachable")) return [];
+    return this.#workloads.all.flatMap((workload) => this.#listLeftOut(workload));
   }
 
   #listLeftOut(workload: Workload): readonly Pod[] {
