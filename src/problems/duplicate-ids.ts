@@ -56,12 +56,9 @@ export function findDuplicateId(
  * staging and production do if both keep the default name.
  */
 function haveSeparatePeers(a: IdentifiedContext, b: IdentifiedContext): boolean {
+  // A peer that only dials out has no address, and is then known only by its id.
   const peersOf = ({ peers }: IdentifiedContext): ReadonlySet<string> =>
-    new Set(
-      peers
-        .filter(isMember)
-        .flatMap(({ cluster, addresses }) => addresses.map((each) => `${cluster} ${each}`)),
-    );
+    new Set(peers.filter(isMember).map(({ cluster, addresses }) => `${cluster} ${addresses.join()}`));
   const [first, second] = [peersOf(a), peersOf(b)];
   return first.size > 0 && second.size > 0 && first.isDisjointFrom(second);
 }

@@ -76,7 +76,9 @@ function planServer({ server, cache }: ClusterDns, kubeDns: KubeDnsSettings, wan
       return withSyntaxErrors(server, wanted, () => planCoreDns(server, wanted, isKubespray ?? false));
     }
     case "kube-dns":
-      if (kubeDns.kind === "invalid") return planInvalidConfigMap("kube-dns", kubeDns.fault, wanted);
+      // The cache accepts fewer values than kube-dns, so it ignores the ConfigMap whenever either of them does.
+      if (kubeDns.kind === "invalid")
+        return planInvalidConfigMap(cache ? CACHE : "kube-dns", kubeDns.fault, wanted);
       return planEntries(forwardedBy(kubeDns.stubDomains), wanted, (zones) =>
         stubDomainsInstruction("kube-dns", kubeDns.stubDomains, zones, address),
       );

@@ -83,18 +83,19 @@ for (const [name, override] of [
     await expectCommand(`status ${BOTH}`, 0);
   });
 
-test("no command reports equal ids in two clustersets that have the same name, but no common peer", async (t) => {
-  const withOwnNorth: StatusChanges = (healthy) => ({
-    ...asWest()(healthy),
-    members: [
-      member("west", { self: true }),
-      member("north", { addresses: [`north-of-${healthy.self.cluster}.example:7300`] }),
-    ],
+for (const [peers, peerOf] of [
+  ["have other addresses", (context: string) => member("north", { addresses: [`${context}.test:7300`] })],
+  ["have no address", (context: string) => member(`team-of-${context}`, { addresses: [] })],
+] as const)
+  test(`no command reports equal ids in two clustersets of one name, whose peers ${peers}`, async (t) => {
+    const withOwnPeer: StatusChanges = (healthy) => ({
+      ...asWest()(healthy),
+      members: [member("west", { self: true }), peerOf(healthy.self.cluster)],
+    });
+    await twoClusters(t, withOwnPeer, sourcesOf);
+    for (const [line] of REPORTS) assert.doesNotMatch(await outputOf(line), /DuplicateClusterId/, line);
+    await expectCommand(`status ${BOTH}`, 0);
   });
-  await twoClusters(t, withOwnNorth, sourcesOf);
-  for (const [line] of REPORTS) assert.doesNotMatch(await outputOf(line), /DuplicateClusterId/, line);
-  await expectCommand(`status ${BOTH}`, 0);
-});
 
 test("whatif counts the pods of each clusterset apart, and drain does not blame the ids", async (t) => {
   await twoClusters(
