@@ -125,6 +125,17 @@ export function haveSamePods(
     .every((each) => !backends.has(each.backend) || named.has(keyOf(each)));
 }
 
+/** Whether Causeway's slices still have an old address or port of a Pod that the slices of the exported Service list. */
+export function hasMovedPods(
+  imported: readonly EndpointSliceObject[],
+  exported: readonly EndpointSliceObject[],
+): boolean {
+  const backends = new Map(exported.flatMap(writtenEntries).map(({ id, backend }) => [id, backend]));
+  return imported
+    .flatMap(writtenEntries)
+    .some(({ id, backend }) => (backends.get(id) ?? backend) !== backend);
+}
+
 /** What Linkerd stores for one port of a ready endpoint. */
 interface Entry {
   /** The port's name with the Pod and the IP family. Equal to `backend` if the endpoint names no Pod. */
