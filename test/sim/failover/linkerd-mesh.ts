@@ -9,10 +9,16 @@ export const LINKERD_CRD = { metadata: { name: "serviceprofiles.linkerd.io" } };
 const NAMESPACE = "shop";
 /** The search for the ordinal of a new Pod begins below this number, so that names return with other addresses, as in a StatefulSet. */
 const ORDINAL_OFFSETS = 3;
+const FIRST_UNIQUE_ORDINAL = 1_000;
 
 /** Linkerd in a simulated cluster: the Pods that it looks up, and a running client of each Service. */
 export class LinkerdMesh {
   readonly model = new LinkerdModel((pod) => this.#pods.has(pod));
+  /**
+   * Whether new Pods get the names of former ones. Must be false while the daemon's writes can lag behind a whole replacement of a
+   * Pod. That is a stated limit: if the derived Service then gets its selector, Linkerd keeps the old address of the Pod.
+   */
+  reusesNames = true;
   readonly #api: MemoryApi;
   /** The existing Pods, as `<namespace>/<name>`. */
   readonly #pods = new Set<string>();
@@ -66,7 +72,10 @@ export class LinkerdMesh {
   }
 
   #createPod(app: string): string {
-    let ordinal = this.#createdCount++ % ORDINAL_OFFSETS;
+    this.#createdCount += 1;
+    let ordinal = this.reusesNames
+      ? this.#createdCount % ORDINAL_OFFSETS
+      : FIRST_UNIQUE_ORDINAL + this.#createdCount;
     while (this.#pods.has(`${NAMESPACE}/${app}-${ordinal}`)) ordinal += 1;
     this.#pods.add(`${NAMESPACE}/${app}-${ordinal}`);
     return `${app}-${ordinal}`;

@@ -133,6 +133,20 @@ test("Kubernetes takes over the local pods only after the daemon's slice names t
   assert.deepEqual([scene.hasSelector, scene.reachedByLinkerd()], [true, LOCAL_PODS]);
 });
 
+test("the derived Service gets its selector only after the daemon's slice has dropped the old address of a pod", async () => {
+  await using scene = new LinkerdScene();
+  await scene.begin();
+  await scene.stop();
+  const movedPods = ["10.1.0.7", "10.1.0.8", "10.1.0.9"];
+  scene.setPods(movedPods);
+  scene.cluster.setRules(CART, DEFAULT_RULES);
+  scene.cluster.api.fault = ({ verb, resource }) =>
+    verb === "update" && resource === SLICES ? scene.clock.sleep(SECOND_MS).then(() => undefined) : undefined;
+  await scene.start();
+  await scene.passTime(30 * SECOND_MS);
+  assert.deepEqual([scene.hasSelector, scene.reachedByLinkerd()], [true, movedPods]);
+});
+
 test("without Linkerd, the daemon neither caches nor writes the names of pods", async () => {
   await using scene = new LinkerdScene();
   const { api } = scene.cluster;

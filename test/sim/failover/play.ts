@@ -15,6 +15,7 @@ import { LOCAL_FAULT_STEPS, LocalFaultWorld } from "./local-faults/local-fault-w
 import { NAME_STEPS, NamesWorld } from "./names-world.ts";
 import { OWN_STEPS, OwnWorld } from "./own-pods/own-world.ts";
 import { PathWorld } from "./path-world.ts";
+import { READER_STEPS, ReaderWorld } from "./reader-world.ts";
 import { SLOW_STEPS, SlowWorld } from "./slow-writes/slow-world.ts";
 import { drawSetup, TERM_STEPS, TermWorld } from "./terms/term-world.ts";
 import { playTwoNetworks } from "./two-networks.ts";
@@ -37,6 +38,7 @@ export const WORLDS = {
   writes: async (seed, dataPlane) => {
     await play(seed, new FailoverWorld(`failover ${seed}`, dataPlane), STEPS);
     await play(seed, new SlowWorld(`slow ${seed}`, dataPlane), SLOW_STEPS);
+    if (dataPlane === "linkerd") await play(seed, new ReaderWorld(`readers ${seed}`), READER_STEPS);
   },
   clients: (seed, dataPlane) => play(seed, new ClientWorld(`clients ${seed}`, dataPlane), CLIENT_STEPS),
   names: (seed, dataPlane) => play(seed, new NamesWorld(`names ${seed}`, dataPlane), NAME_STEPS),

@@ -87,6 +87,7 @@ export class ReaderWorld implements AsyncDisposable {
     const [scene, random] = [this.#scene, this.#random];
     for (const resource of ["services", "endpointslices"])
       this.#api.watchLagsMs.set(resource, pick(random, WATCH_LAGS_MS));
+    scene.cluster.linkerd!.reusesNames = this.#api.watchLagsMs.get("endpointslices") === 0;
     scene.steps.push(`lag of watches: ${JSON.stringify([...this.#api.watchLagsMs])}`);
     for (let count = between(random, 2, 5); count > 0; count -= 1)
       await (random() < 0.25 ? this.#replaceDaemon() : this.#changeAndPause());

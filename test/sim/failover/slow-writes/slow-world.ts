@@ -30,6 +30,7 @@ export class SlowWorld implements AsyncDisposable {
 
   constructor(seed: string, dataPlane: SimulatedPlane) {
     this.#scene = new SlowScene(seed, dataPlane);
+    if (this.#scene.cluster.linkerd !== undefined) this.#scene.cluster.linkerd.reusesNames = false;
     this.#random = seededRandom(seed);
     this.#writeRandom = seededRandom(`${seed} writes`);
   }
