@@ -4,7 +4,7 @@ import { clusterNames, type SimulationOptions } from "../../test/sim/simulation.
 import { percentile } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
 
-const MAX_SECONDS = { mesh: 5, hubs: 20, overlay: 6 };
+const MAX_SECONDS = { mesh: 5, hubs: 6.5, overlay: 6 };
 
 /**
  * Lets each region fail in a new set, and prints when the last survivor has found each of its clusters unreachable. The simulator

@@ -34,6 +34,12 @@ import { allowedBeside, loadRelease } from "./released-program.ts";
 //   --busy             measures only daemons that stall, and sets of 8 in which packet loss begins
 //   --conservative     as with `gossip.failureDetection: conservative`
 //   --beside FOLDER    measures only a rolling update from the copy of `src` in this folder
+//
+// The largest failures are not measured by default, because each takes several minutes, and the first needs 5 GiB:
+//
+//   --clusters 1000 --deaths 1
+//   --clusters 255 --region --once
+//   --clusters 255 --region --once --hubs 3
 
 const MESH_DEAD_MS = 15_000;
 const RELAYED_DEAD_MS = 60_000;
