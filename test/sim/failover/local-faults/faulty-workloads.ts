@@ -21,6 +21,11 @@ export class FaultyWorkloads extends Workloads {
     return listReady(workload).filter((pod) => !this.hasFailed(pod));
   }
 
+  /** The workloads in which a ready pod has failed. */
+  get affected(): readonly Workload[] {
+    return this.all.filter((workload) => listReady(workload).some((pod) => this.hasFailed(pod)));
+  }
+
   /** Whether more than half of the nodes with ready pods have a working pod network. */
   get doMostNodesWork(): boolean {
     const nodes = new Set(this.all.flatMap(listReady).map(({ node }) => node));

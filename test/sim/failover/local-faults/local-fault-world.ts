@@ -9,7 +9,7 @@ import { between, pick, seededRandom } from "../../world/random.ts";
 import { CLIENT_FACTS } from "../client-facts.ts";
 import { FailoverCluster, type PodPort } from "../cluster.ts";
 import { Replicas } from "../harmless/replicas.ts";
-import { endpointOf, listReady, POD_PORT, type Pod, type Workload } from "../harmless/workloads.ts";
+import { endpointOf, POD_PORT, type Pod, type Workload } from "../harmless/workloads.ts";
 import { podAt } from "../own-pods/own-scene.ts";
 import { FaultyWorkloads, METRICS_PORT } from "./faulty-workloads.ts";
 import { FOUND_MS, LocalFaultJudge, RETURN_MS } from "./local-fault-judge.ts";
@@ -35,6 +35,8 @@ export class LocalFaultWorld implements AsyncDisposable {
   readonly #workloads: FaultyWorkloads;
   readonly #replicas: Replicas;
   readonly #judge: LocalFaultJudge | undefined;
+  /** When the node broke, if the daemon lacked the evidence to blame it then. */
+  #unprovenFaultMs: number | undefined;
 
   constructor(seed: string, { isJudged = true } = {}) {
     const [random, clock, cluster] = [seededRandom(seed), this.#clock, this.#cluster];
@@ -69,6 +71,7 @@ export class LocalFaultWorld implements AsyncDisposable {
     await this.#replicas.restart(this.#pickNodeExcept(brokenNode));
     await this.#run(FOUND_MS);
     workloads.brokenNode = brokenNode;
+    if (brokenNode !== undefined && !this.#isNodeFaultProvable) this.#unprovenFaultMs = this.#clock.now();
     const stopped = brokenNode === undefined ? pods.slice(0, between(random, 1, pods.length)) : [];
     for (const pod of stopped) workloads.stopped.add(pod);
     this.#note(
@@ -81,8 +84,7 @@ export class LocalFaultWorld implements AsyncDisposable {
 
   async step(): Promise<void> {
     const random = this.#random;
-    const { all } = this.#workloads;
-    const affected = all.filter(({ pods }) => pods.some((pod) => this.#workloads.hasFailed(pod)));
+    const { all, affected } = this.#workloads;
     const workload = pick(random, affected.length > 0 && random() < 0.7 ? affected : all);
     const working = this.#workloads.listWorking(workload);
     await pick<() => Promise<void> | void>(random, [
@@ -218,12 +220,24 @@ export class LocalFaultWorld implements AsyncDisposable {
     this.steps.push(`${this.#clock.now() / 1_000} s: ${step}`);
   }
 
+  get #isNodeFaultProvable(): boolean {
+    const workloads = this.#workloads;
+    return (
+      workloads.doMostNodesWork && workloads.affected.some((each) => workloads.listWorking(each).length > 0)
+    );
+  }
+
   #describe(): string {
     const workloads = this.#workloads;
-    const affected = workloads.all.filter((each) => listReady(each).some((pod) => workloads.hasFailed(pod)));
+    const { affected } = workloads;
+    if (affected.length === 0) return `in east: no trouble; ${this.steps.at(-1)}`;
     const fault = workloads.brokenNode === undefined ? "stopped programs" : "a broken node";
-    const trouble = `${fault} in ${affected.map(({ service }) => service).join(" and ")}`;
-    return `in east: ${affected.length === 0 ? "no trouble" : trouble}; ${this.steps.at(-1)}`;
+    const services = affected.map(({ service }) => service).join(" and ");
+    const faultMs = this.#unprovenFaultMs;
+    const working = affected.flatMap((each) => workloads.listWorking(each));
+    const areAllNewer = faultMs !== undefined && working.every(({ readyMs }) => readyMs > faultMs);
+    const limit = areAllNewer ? "; only newer pods could prove the fault" : "";
+    return `in east: ${fault} in ${services}${limit}; ${this.steps.at(-1)}`;
   }
 
   async #run(forMs: number): Promise<void> {
