@@ -73,6 +73,7 @@ function exportOf(scene: Scene, service: ServiceName, cluster: ClusterId): Expor
     isDrained: duty !== undefined,
     mayBeHeld: holdMs > 0 && scene.sinceChangeMs(cluster) < holdMs + SETTLE_MS,
     mostPods: scene.mostPodsOf(service, cluster),
+    commonPorts: scene.commonPortsOf(service, cluster),
     silentSinceMs: scene.unreachableSinceMs(cluster),
     isOutdated: scene.isOutdated(cluster),
   };

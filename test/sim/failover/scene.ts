@@ -106,6 +106,8 @@ export class Scene implements AsyncDisposable {
   readonly #outdated = new Set<ClusterId>();
   /** By service and cluster. */
   readonly #mostPods = new Map<string, number>();
+  /** By service and cluster. */
+  readonly #commonPorts = new Map<string, Set<string>>();
   readonly #hasIstio: boolean;
   #outputs: OutputReader | undefined;
   #members: readonly MemberView[] = [];
@@ -164,6 +166,11 @@ export class Scene implements AsyncDisposable {
   /** The most ready pods that a cluster has ever had. */
   mostPodsOf(service: ServiceName, cluster: ClusterId): number {
     return this.#mostPods.get(`${service} ${cluster}`) ?? 0;
+  }
+
+  /** The names of the ports that all pods of a cluster have had at some time. */
+  commonPortsOf(service: ServiceName, cluster: ClusterId): ReadonlySet<string> {
+    return this.#commonPorts.get(`${service} ${cluster}`) ?? new Set();
   }
 
   isOutdated(cluster: ClusterId): boolean {
@@ -321,9 +328,11 @@ export class Scene implements AsyncDisposable {
   }
 
   #podsChanged(service: ServiceName, cluster: ClusterId): void {
-    const pods = this.exportOf(service, cluster)!.endpoints.filter(
-      ({ ready, family }) => ready && family === "IPv4",
-    );
+    const { endpoints } = this.exportOf(service, cluster)!;
+    for (const { name } of endpoints[0]?.ports ?? [])
+      if (endpoints.every(({ ports }) => ports.some((port) => port.name === name)))
+        this.#commonPorts.getOrInsert(`${service} ${cluster}`, new Set()).add(name);
+    const pods = endpoints.filter(({ ready, family }) => ready && family === "IPv4");
     this.#mostPods.set(`${service} ${cluster}`, Math.max(pods.length, this.mostPodsOf(service, cluster)));
     this.#changedMs.set(cluster, this.clock.now());
   }

@@ -81,7 +81,12 @@ function findWrongProblem(cases: readonly Case[], { problems }: Outputs, object:
   // If only clusters out of reach have such pods, both severities are right.
   const expected = allowed.some(({ of }) => hasPods(of)) ? "warning" : !truth.exports.some(hasPods) && "info";
   const isUnknown = truth.exports.some((of) => !isReached(truth, of));
-  if (expected === false || expected === problem.severity || (expected === "info" && isUnknown))
+  // Pods without the port may have replaced those with it, which deserves a warning. A restarted daemon does not know that.
+  const mayBeReplaced = truth.exports.some(
+    (of) => of.pods.length > 0 && of.commonPorts?.has(client.port.name),
+  );
+  const isExcused = isUnknown || (mayBeReplaced && problem.message.includes("replaced by pods without it"));
+  if (expected === false || expected === problem.severity || (expected === "info" && isExcused))
     return undefined;
   return `expected ${expected}, got ${problem.severity}: ${problem.message}`;
 }

@@ -65,6 +65,8 @@ export interface Export extends Place {
   readonly mostPods?: number;
   /** The least size that the daemon must remember for it, after it has lost all traffic. It must be alone in its tier. */
   readonly rememberedPods?: number;
+  /** The names of the ports that all its pods have had at some time. */
+  readonly commonPorts?: ReadonlySet<string>;
   /** Since when its daemon is silent, ms. */
   readonly silentSinceMs?: number | undefined;
   /** Whether its pods may have changed since the importing daemon last received them. */
