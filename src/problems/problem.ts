@@ -20,6 +20,8 @@ export interface Problem {
   readonly policy?: string;
   /** For a service: some of its clusters that have failed, or whose exports are refused here. Absent if there are none. */
   readonly clusters?: readonly string[];
+  /** For a withdrawn import: the clusters whose exports have disappeared. */
+  readonly exporters?: readonly string[];
   /** For a cluster: the namespaces of the affected services. Absent if the problem can affect all. */
   readonly namespaces?: readonly string[];
   /** Replaces the usual effect of the code. */

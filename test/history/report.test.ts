@@ -105,6 +105,23 @@ test("combineHistories compares facts, and says which cluster has recorded the m
   assert.equal(linesOf({ ...change("a/b", 1_000), to: ["north"] }).length, 2);
 });
 
+test("combineHistories shows a problem that 0.12.0 has recorded in two clusters once, although the times in the messages differ", () => {
+  const documentIn = (cluster: string, message: string) => {
+    const problem = {
+      kind: "problem",
+      code: "NoReachableEndpoint",
+      level: "critical",
+      clusters: ["west"],
+    } as const;
+    return {
+      ...documentOf([], 9_000),
+      cluster,
+      entries: [{ ...problem, message, atMs: 0, count: 0, services: [] }],
+    };
+  };
+  assert.equal(combineHistories([documentIn("east", "since 1"), documentIn("north", "since 2")]).length, 1);
+});
+
 test("a failure whose end may have been dropped is ongoing only if the daemon still observes it", () => {
   const away = change("shop/cart", 0);
   const history = { ...record([away]), dropped: [{ scope: "shop", untilMs: 5 }] };

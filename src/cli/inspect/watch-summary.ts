@@ -20,6 +20,7 @@ interface ClusterSummary {
     Problem,
     "severity" | "code" | "object" | "effect" | "clusters" | "nodes"
   >[];
+  readonly daemon: { readonly version: string; readonly leader: string | undefined };
   readonly peers: readonly PeerSummary[];
   readonly services: Pick<StatusReport, "exported" | "imported" | "moved" | "leavingRegion" | "promotable">;
   /** The lines about drains, failbacks, load and the data plane. */
@@ -49,6 +50,7 @@ export function summarizeForWatch(
       ...(clusters && { clusters }),
       ...(nodes && { nodes }),
     })),
+    daemon: { version: report.self.version, leader: report.self.replica.sequencer },
     peers: report.peers.map(summarizePeer),
     services: { exported, imported, moved, leavingRegion, promotable },
     notes: listNotes(report).map(({ text }) => text),

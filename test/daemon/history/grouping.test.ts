@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseServiceName } from "../../../src/model/names.ts";
 import type { ServiceRecord } from "../../../src/model/record.ts";
+import { problemOf } from "../../../src/problems/problem.ts";
+import { withdrawnProblem } from "../../../src/problems/service-problems.ts";
 import { EAST, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { RecordingCluster } from "./recording-cluster.ts";
 
@@ -116,4 +118,29 @@ test("a pause gets a new entry if its reason or its expiry changes, and none for
     "- The checks of east are paused: b",
     "- The checks of east are paused until TIME: b (ongoing)",
   ]);
+});
+
+test("refused writes with different errors, and withdrawals by different clusters, keep their own entries", async () => {
+  await using east = new RecordingCluster();
+  await east.start();
+  const atMs = east.clock.wall();
+  east.problems = [
+    ...["quota", "webhook", "quota"].map((error, at) => problemOf("ImportRefused", serviceAt(at), error)),
+    ...[WEST, EAST, WEST].map((exporter, at) =>
+      withdrawnProblem(
+        { service: serviceAt(at), atMs: atMs + at * 1_000, exporters: [exporter], isNamespaceDeleted: false },
+        [],
+      ),
+    ),
+  ];
+  await east.pass(20);
+  assert.deepEqual(
+    (await linesWith(east, "Import")).map((line) => line.split(": ", 2).join(": ")).toSorted(),
+    [
+      "✗ shop/s0, shop/s2: ImportRefused",
+      "✗ shop/s0, shop/s2: ImportWithdrawn",
+      "✗ shop/s1: ImportRefused",
+      "✗ shop/s1: ImportWithdrawn",
+    ],
+  );
 });
