@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ReportedEntry } from "../../../../src/history/entry.ts";
+import { playFailover } from "../play.ts";
 import { judgeHistory } from "./history.ts";
 import { Script } from "./script.ts";
 
@@ -61,3 +62,6 @@ for (const [fault, entries, expected] of [
   test(`judgeHistory finds ${fault}`, () => {
     assert.match(judge(entries), expected);
   });
+
+test("a recovery stays one if an unreachable standby stops counting as responsive at the same moment", () =>
+  playFailover(1520034, "incidents"));
