@@ -48,6 +48,8 @@ export class LocalFaultJudge {
   /** Whether traffic has left the broken node, and the daemon has had no stated reason to forget that. */
   #isNodeBlamed = false;
   #hasRestarted = false;
+  /** False once a daemon has started while no refusal was stored. It may never see the programs listen. */
+  #areRefusalsKnown = true;
 
   constructor({ clock, cluster, workloads, replicas }: JudgeOptions) {
     this.#clock = clock;
@@ -60,6 +62,7 @@ export class LocalFaultJudge {
   daemonStarts(): void {
     this.#known = new Set(this.#listBlamed());
     this.#hasRestarted = true;
+    this.#areRefusalsKnown &&= !this.#known.isDisjointFrom(this.#workloads.stopped);
     this.#witnesses.clear();
   }
 
@@ -141,7 +144,12 @@ export class LocalFaultJudge {
   /** Causeway cannot leave out the local pods of an attached Service. */
   #mustBeCritical({ service }: Workload, pod: Pod): boolean {
     const { annotations } = fields(this.#cluster.api.get("services", service)?.metadata);
-    return service === CART && ATTACH_ANNOTATION in fields(annotations) && this.#workloads.stopped.has(pod);
+    return (
+      service === CART &&
+      ATTACH_ANNOTATION in fields(annotations) &&
+      this.#workloads.stopped.has(pod) &&
+      this.#areRefusalsKnown
+    );
   }
 
   #isReported({ service }: Workload, { address, node }: Pod): boolean {
