@@ -134,6 +134,23 @@ test("HostChecks.peerLost counts the reports again after 100 ms, except in a ful
   }
 });
 
+test("HostChecks waits 100 ms for more reports if one report is enough in an overlay", () => {
+  for (const hasSecondReport of [false, true]) {
+    const scene = new CheckScene();
+    Object.assign(scene.wantedSessions, { isMesh: false, isOverlay: true });
+    const session = scene.connect();
+    scene.after(1_000);
+    scene.report("failedHosts");
+    scene.checks.receiveDelivery(session, "retransmitting");
+    assert.equal(scene.after(99)[0], "connected");
+    if (hasSecondReport) scene.report("failedHosts", "south");
+    assert.deepEqual(
+      [1, 750, 250].map((ms) => scene.after(ms)[0]),
+      ["suspect", hasSecondReport ? "unreachable" : "suspect", "unreachable"],
+    );
+  }
+});
+
 test("HostChecks checks a relayed peer once, and takes it to be as distant as the farthest neighbour", () => {
   const scene = new CheckScene();
   scene.wantedSessions.isMesh = false;
