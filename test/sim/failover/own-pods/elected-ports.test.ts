@@ -116,15 +116,16 @@ function listenAt({ network }: OwnScene, ...pods: readonly Endpoint[]): void {
   network.fail((address) => address.port === ELECTED_PORT && !among(pods)(address), "refused");
 }
 
-for (const [what, listening] of [
-  ["both pods listen", PODS.slice(0, 2)],
-  ["no pod listens", []],
+for (const [what, listening, forMs] of [
+  ["both pods listen", PODS.slice(0, 2), 1_000],
+  ["the old one stalls with an open port", PODS.slice(0, 2), 10_000],
+  ["no pod listens", [], 1_000],
 ] as const) {
-  test(`a change of the elected pod is not critical if ${what} for a second, also after a restart`, async () => {
+  test(`a change of the elected pod is not critical if ${what} for ${forMs / 1_000} s, also after a restart`, async () => {
     await using scene = await startEnsemble(false, ATTACHED);
     await scene.run(ENDPOINT_MS);
     listenAt(scene, ...listening);
-    await scene.run(1_000);
+    await scene.run(forMs);
     listenAt(scene, PODS[1]!);
     await scene.run(2 * ENDPOINT_MS);
     assert.deepEqual(await scene.listProblems(), [`warning EndpointsUnreachable ${CART}`]);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { addressesOf, among } from "../../../health/world.ts";
 import { CART, EAST } from "../../../resolve/builders.ts";
 import {
+  API,
   addNodes,
   expectAtHome,
   isLocal,
@@ -13,7 +14,7 @@ import {
   startScene,
   WEB,
 } from "./local-layout.ts";
-import { ENDPOINT_MS, podAt } from "./own-scene.ts";
+import { ENDPOINT_MS, type OwnScene, podAt } from "./own-scene.ts";
 
 const THREE = { cart: podsOn(1, 1, 2, 3), web: podsOn(2, 1, 2, 3) };
 const FIVE = { cart: podsOn(1, 1, 2, 3, 4, 5), web: podsOn(2, 1, 2, 3, 4, 5) };
@@ -222,3 +223,30 @@ test("new pods that refuse until a policy applies to them get traffic", async ()
   await scene.run(30_000);
   await expectAtHome(scene, pods, ENDPOINT_MS);
 });
+
+for (const [what, nodes, disturb] of [
+  [
+    "another service scales to a third node",
+    [1],
+    ({ cluster }: OwnScene) => cluster.setPods(API, podsOn(3, 1, 3)),
+  ],
+  [
+    "the leader's node is cut off",
+    [1, 3, 4, 5],
+    async (scene: OwnScene) => {
+      const repair = scene.network.fail((address) => !onNodes(1)(address));
+      await scene.run(8_000);
+      repair();
+    },
+  ],
+] as const)
+  test(`two policies that reached a node at different times do not count as its failure after ${what}`, async () => {
+    const [cart, web] = [podsOn(1, 2), podsOn(2, 2)];
+    await using scene = await startScene({ cart, web, api: podsOn(3, ...nodes) });
+    for (const pods of [web, cart]) {
+      scene.network.fail(among(pods));
+      await scene.run(40_000);
+    }
+    await disturb(scene);
+    await expectAtHome(scene, cart, 40_000);
+  });

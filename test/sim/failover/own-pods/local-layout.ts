@@ -11,6 +11,7 @@ import { CART } from "../../../resolve/builders.ts";
 import { seededRandom } from "../../world/random.ts";
 import { ENDPOINT_MS, OwnScene, podAt } from "./own-scene.ts";
 
+export const API = parseServiceName("open/api");
 export const WEB = parseServiceName("blog/web");
 
 /** The pod with this number on each of the nodes. */
@@ -62,7 +63,7 @@ export async function startScene({
   const scene = new OwnScene(seededRandom("local"), DEFAULT_RULES);
   scene.export(CART, cart, ["10.2.1.1", "10.2.2.1"].map(podAt));
   if (web !== undefined) scene.export(WEB, web, []);
-  if (api !== undefined) scene.export(parseServiceName("open/api"), api, []);
+  if (api !== undefined) scene.export(API, api, []);
   prepare?.(scene);
   await scene.restart(version);
   await scene.run(ageMs);
