@@ -12,7 +12,7 @@ import { checkFigure } from "../support/goal.ts";
 const NODES = 1_000;
 const ENDPOINTS = 150_000;
 const MEASURED_MS = 60_000;
-/** Limit of the time until traffic has left a third of the nodes. */
+/** Maximum time from the failure of a zone (a third of the nodes) until traffic has moved away from all its nodes. */
 const MAX_ZONE_SECONDS = 48;
 
 function describe({ serviceCount, podCount, nodeCount, isRandom }: Layout): string {
@@ -48,7 +48,7 @@ async function measure(serviceCount: number): Promise<number> {
   return perResult;
 }
 
-/** Prints how many healthy pods get a finding in the two minutes after a change. */
+/** Prints how many healthy pods are wrongly reported as failed during the two minutes after a change. */
 async function countHealthyPods(
   layout: Layout,
   what: string,

@@ -7,9 +7,9 @@ import { checkFigure } from "../support/goal.ts";
 const MAX_SECONDS = { mesh: 5, hubs: 6.5, overlay: 6 };
 
 /**
- * Lets each region fail in a new set, and prints when the last survivor has found each of its clusters unreachable. The simulator
- * throws an error if a session ends because of a rate limit.
- * @param isOnce whether only the first region fails, after a shorter start
+ * Simulates the failure of each region, each in a new clusterset. Prints how long it takes until all surviving clusters consider a failed
+ * cluster unreachable. The simulator throws an error if a session ends because of a rate limit.
+ * @param isOnce if true, only the failure of the first region is simulated, with a cheaper setup
  */
 export function measureLostRegion(
   count: number,

@@ -123,9 +123,9 @@ export function withLocalFailures(
 }
 
 /**
- * Whether the finding about a node, or those about all the given pods of a service, have ended without a response. That happens when most
- * nodes fall silent.
- * @param groups the groups of the service, if `pods` names one
+ * Whether the check has stopped reporting a node, or all the given pods of a service, as failed although they have not responded again.
+ * This happens when most nodes stop responding, because the likely cause is then a NetworkPolicy.
+ * @param groups the groups of the service. Ignored if `node` is set
  */
 export function hasLapsed(
   peer: Peer,

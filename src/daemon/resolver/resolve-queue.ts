@@ -7,12 +7,13 @@ interface Turn {
 }
 
 /**
- * The services that wait to be resolved. Services that send traffic to a failed cluster come first, and the others follow in the
- * order of their changes. A service that has the failed cluster only as a standby keeps its place, so that it delays no failover.
+ * The queue of services to resolve. Services that send traffic to a failed cluster come first, and the others follow in the order in
+ * which they were added. A service that uses the failed cluster only as a standby gets no priority, so that it does not delay the
+ * failover of other services.
  */
 export class ResolveQueue {
   readonly #services = new Set<ServiceName>();
-  /** The queued services that a failed cluster exports, until {@link take} has checked where their traffic goes. */
+  /** The queued services that a failed cluster exports. {@link take} checks whether each of them really sends traffic to that cluster. */
   readonly #ofFailedClusters = new Set<ServiceName>();
   readonly #usesFailedCluster: (service: ServiceName) => boolean;
 
@@ -28,15 +29,15 @@ export class ResolveQueue {
     for (const service of services) this.#services.add(service);
   }
 
-  /** Gives priority to those of these services that are queued, and send traffic to a failed cluster. */
+  /** Gives priority to each given service that is already queued, provided that it sends traffic to a failed cluster. */
   prioritize(servicesOfFailedClusters: readonly ServiceName[]): void {
     for (const service of servicesOfFailedClusters)
       if (this.#services.has(service)) this.#ofFailedClusters.add(service);
   }
 
   /**
-   * Removes and yields services until `performance.now()` reaches `untilMs`. Checking where their traffic goes counts towards that
-   * time, because a check of thousands of services at once would block the event loop.
+   * Removes and yields services until `performance.now()` reaches `untilMs`. The calls of `usesFailedCluster` are made here, within that
+   * time limit, because checking thousands of services at once would block the event loop.
    */
   *take(untilMs: number): Generator<Turn> {
     for (const service of this.#ofFailedClusters) {

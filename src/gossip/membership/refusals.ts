@@ -59,7 +59,7 @@ const LOGGED_EVERY_MS = 60_000;
 /** Maximum number of entries in `#loggedAtMs`. A full map is cleared, so some refusals are then logged again too early. */
 const LOGGED_MAX_COUNT = 4_096;
 
-/** The refusal of a relayed head ends if it does not recur during this many requests for that head. */
+/** A refusal of relayed data can expire after this many request intervals (`searchMs`) in which it was not repeated. */
 const REQUESTS_UNTIL_EXPIRY = 3;
 
 /** Records each refusal in the {@link Refusals} of its cluster, and logs refusals at a limited rate. */
@@ -95,8 +95,10 @@ export class RefusalLog {
   }
 
   /**
-   * Removes the refusals of relayed data whose cause is gone: the origin of the data is connected now, or the peer no longer has
-   * that data. If the origin is not a member, its head is requested every `searchMs`, so a lasting refusal recurs.
+   * Removes old refusals of relayed data if their cause is gone. The cause is gone in two cases:
+   * - The cluster that the data comes from (its origin) is now connected.
+   * - The origin is not a member, and the peer no longer has its data. The head of such an origin is requested every `searchMs`, so the
+   *   refusal would have been repeated if the peer still had the data.
    */
   expireRelayed(): void {
     const { wallMs, limits } = this.#context;

@@ -51,8 +51,8 @@ interface RelayedProbe {
 /** Maximum number of probes that are relayed at the same time. Further requests are answered without contacting the target. */
 const RELAYED_MAX_COUNT = 512;
 /**
- * Probes that are forwarded to another relay may use this part of its frame rate limit. The answers to the probes that it forwards
- * in return need the same part.
+ * The share of another relay's frame rate limit that the probes forwarded to it may use. The share is small, because that relay also
+ * forwards probes to this cluster, and the answers to them need an equal share.
  */
 const FORWARDED_FRAMES_SHARE = 0.25;
 /**
@@ -211,8 +211,9 @@ export class IndirectProbes {
   }
 
   /**
-   * Forwards a probe to another relay. Above the rate limit, the probe is answered without a signature. When a region fails, a hub
-   * receives thousands of probes in one second, and another hub would end the session if it received them all.
+   * Forwards a probe to another relay. Above the rate limit, this cluster instead answers without a signature, which means that it has
+   * not reached the target. The limit is needed because a hub receives thousands of probes per second when a region fails. If it
+   * forwarded them all, the next hub would close the session.
    */
   #forwardToRelay(from: Session, relay: Session, request: ProbeRequest): void {
     if (this.#relayed.has(toHex(request.nonce))) return;

@@ -1,7 +1,7 @@
 /**
- * Linkerd identifies an endpoint by the Pod in its `targetRef`, or by its address if it has none. But it sends its proxies only the
- * address of a removed endpoint. So if two slices identify one address in different ways and one of them drops it, running clients
- * lose the address permanently (linkerd2, controller/api/destination/watcher/port_publisher.go).
+ * Linkerd identifies an endpoint by the Pod in its `targetRef`, or by its address if it has no `targetRef`. But when an endpoint is
+ * removed, Linkerd sends only the address to its proxies. So if two slices list one address with different `targetRef`s and one slice
+ * drops it, running clients lose the address permanently (linkerd2, controller/api/destination/watcher/port_publisher.go).
  */
 
 import { type ClusterId, isServiceName, type ServiceName } from "../../model/names.ts";
@@ -15,12 +15,12 @@ import type { EndpointSliceObject } from "../objects/types.ts";
 import { isRead } from "./endpoint-moves.ts";
 
 /**
- * Delay of the reconcile after the pods of an exported Service have changed. The export does not change if a new pod has the address
- * of an old one. Every other change reaches the controllers through the export, before this delay ends.
+ * Delay between a change of an exported Service's pods and a fallback reconcile. Usually the export changes too, which triggers a
+ * reconcile sooner. The fallback is needed if a new pod reuses the address of an old pod, because the export then stays the same.
  */
 export const CHANGED_PODS_DELAY_MS = 1_000;
 
-/** Returns the Service of a changed slice, if the slice now names other pods. */
+/** Returns the Service that owns a slice, if an update has changed which ready Pods the slice lists. */
 export function serviceWithChangedPods(
   next: EndpointSliceObject | undefined,
   previous: EndpointSliceObject | undefined,
@@ -32,15 +32,14 @@ export function serviceWithChangedPods(
 
 /** The derived or attached Service whose slices are being written. */
 interface LocalService {
-  /** The id of this cluster. */
   readonly cluster: ClusterId;
   readonly namespace: string;
-  /** The existing slices that list its local endpoints. */
+  /** The existing slices that list this Service's local endpoints. */
   readonly written: readonly EndpointSliceObject[];
 }
 
 /**
- * Adds the Pod to each local endpoint, as Kubernetes does in its own slices. Linkerd also needs the Pod for mutual TLS.
+ * Adds a Pod reference to each local endpoint, as Kubernetes does in its own slices. Linkerd also needs the reference for mutual TLS.
  * @param exported the slices of the exported Service
  */
 export function withPodReferences(
@@ -57,8 +56,8 @@ export function withPodReferences(
 }
 
 /**
- * Returns the Pod names by {@link socketOf}. An endpoint keeps its written name while the exported Service names no pod for it,
- * because the plans can be older than the slices of that Service.
+ * Returns a map from address and port ({@link socketOf}) to Pod name. If the exported Service no longer lists an endpoint, the endpoint
+ * keeps the name that is already written, because the plans can be older than the slices of that Service.
  */
 function findPodNames(
   written: readonly EndpointSliceObject[],
@@ -79,15 +78,17 @@ function listPodNames(slice: EndpointSliceObject): readonly (readonly [socket: s
     .flatMap(([address, name]) => portsOf(slice).map((port) => [socketOf(address, port), name] as const));
 }
 
-/** Pods with `hostNetwork` on one node share an address, and differ only in their ports. */
+/** Returns the key that identifies a Pod. The key includes the port, because `hostNetwork` Pods on one node share an address. */
 function socketOf(address: string, { protocol, port }: EndpointPort): string {
   return `${address} ${protocol}/${port}`;
 }
 
 /**
- * Hides a ready endpoint from Linkerd while an existing slice has its address with another Pod, or its Pod with another address or
- * port. If both changed in one write, Linkerd would lose the address in the first case, and keep the old one in the second.
- * A hidden endpoint names a Pod that does not exist, which makes no difference to kube-proxy.
+ * Temporarily hides a changed endpoint from Linkerd, because Linkerd cannot apply these two changes in a single write:
+ * - An address now belongs to another Pod. Linkerd would lose the address.
+ * - A Pod now has another address or port. Linkerd would keep using the old one.
+ * The endpoint stays hidden until no slice has the old entry. To hide it, its `targetRef` names a Pod that does not exist. This does not
+ * affect kube-proxy, which ignores `targetRef`.
  * @returns the same array if no endpoint is hidden
  */
 export function withChangedPodsHidden(
@@ -125,7 +126,7 @@ export function haveSamePods(
     .every((each) => !backends.has(each.backend) || named.has(keyOf(each)));
 }
 
-/** Whether Causeway's slices still have an old address or port of a Pod that the slices of the exported Service list. */
+/** Whether Causeway's slices list a Pod with an outdated address or port, compared with the slices of the exported Service. */
 export function hasMovedPods(
   imported: readonly EndpointSliceObject[],
   exported: readonly EndpointSliceObject[],
@@ -138,9 +139,9 @@ export function hasMovedPods(
 
 /** What Linkerd stores for one port of a ready endpoint. */
 interface Entry {
-  /** The port's name with the Pod and the IP family. Equal to `backend` if the endpoint names no Pod. */
+  /** Linkerd's key for the entry: the port name, the IP family and the Pod name. Equal to `backend` if the endpoint names no Pod. */
   readonly id: string;
-  /** The port's name with the address and the port's number. */
+  /** The destination of the traffic: the port name, the address and the port number. */
   readonly backend: string;
   readonly pod: string | undefined;
 }

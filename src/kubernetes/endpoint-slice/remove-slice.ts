@@ -29,8 +29,9 @@ export async function removeSlice(
 }
 
 /**
- * A slice that names Pods loses its endpoints by an update first, because Linkerd keeps the endpoints of a deleted slice if their
- * Pods no longer exist. The admission policy does not let the daemon do the same with the slices of Kubernetes.
+ * Deletes a slice. If the slice has Pod references, an update first removes its endpoints, because Linkerd keeps the endpoints of a
+ * deleted slice if their Pods no longer exist. Slices that Kubernetes wrote are deleted without this update, because the admission policy
+ * does not allow it.
  */
 async function deleteSlice(
   slice: EndpointSliceObject,
@@ -40,13 +41,13 @@ async function deleteSlice(
   const { meta, isManaged, readyPods } = slice;
   if (!isManaged || readyPods === undefined) return writer.remove(ENDPOINT_SLICES, keyOf(meta), meta, signal);
   const update = await writer.replace(ENDPOINT_SLICES, withoutEndpoints(slice), meta, signal);
-  // If the update is refused, the slice is still deleted, so that kube-proxy does not keep its endpoints.
+  // Delete the slice even if the update was refused, so that kube-proxy stops using its endpoints.
   if (update.kind !== "written" && update.kind !== "refused") return update;
   const updated = update.kind === "written" ? decodeMeta(update.object, String, []) : meta;
   return writer.remove(ENDPOINT_SLICES, keyOf(meta), updated ?? meta, signal);
 }
 
-/** The slice keeps its labels and its Service as the owner, so that it is still found if its deletion fails. */
+/** Returns the slice without endpoints. It keeps its labels and owner references, so that it is found again if the deletion fails. */
 function withoutEndpoints({ meta, addressType }: EndpointSliceObject): WritableObject {
   const { namespace, name, labels } = meta;
   const annotations = omit(meta.annotations, [ORIGIN_ANNOTATION]);

@@ -1,6 +1,8 @@
 import { fields, items, type JsonObject, parseJson, text } from "../../text/json.ts";
 
-/** Linkerd's destination controller does not start without this CRD (linkerd2, controller/k8s/api.go). */
+/**
+ * This CRD shows that Linkerd is installed, because its destination controller cannot start without it (linkerd2, controller/k8s/api.go).
+ */
 export const LINKERD_CRD_NAME = "serviceprofiles.linkerd.io";
 
 /** What the annotations of a Node show about its data plane. */

@@ -121,7 +121,10 @@ export interface EndpointSliceObject {
   readonly endpoints: readonly Endpoint[];
   /** Only on other slices than Causeway's, and absent if nothing was left out. */
   readonly omissions?: readonly SliceOmission[];
-  /** The Pods that the ready endpoints name, encoded by `packReadyPods`. Other slices than Causeway's have it only beside Linkerd. */
+  /**
+   * The Pod names of the ready endpoints, encoded by `packReadyPods`. On other controllers' slices, it is set only if Linkerd is
+   * installed.
+   */
   readonly readyPods?: string;
   /** Only on Causeway's slices: the ports of the slice. Empty if no endpoint gets traffic. */
   readonly reachedPorts?: readonly EndpointPort[];

@@ -45,7 +45,7 @@ export function outlineOf(imported: ImportedService): FailoverOutline {
   return { used, leftOut, hasReadyEndpoint };
 }
 
-/** Whether a cluster receives traffic of a service at any port. This costs less than {@link outlineOf}. */
+/** Whether a cluster receives traffic on any port of a service. This function is faster than {@link outlineOf}. */
 export function hasTraffic(imported: ImportedService, exporter: ImportedCluster): boolean {
   const isUsed = (each: ImportedEndpoint) =>
     each.endpoint.ready &&
