@@ -45,8 +45,8 @@ const UNKNOWN_CONTEXT =
   /context ".+" does not exist|cannot locate context|context was not found for specified context/;
 
 /**
- * Returns an error message if no kubeconfig file exists, because `kubectl config` treats a missing file as an empty one.
- * The command has already copied `--kubeconfig` to the variable KUBECONFIG.
+ * Returns an error message if no kubeconfig file exists, because `kubectl config` treats a missing file as an empty one. This also covers
+ * `--kubeconfig`, because the command has already copied that flag to the variable KUBECONFIG.
  */
 export function missingKubeconfigText(): string | undefined {
   const files = kubeconfigFiles(process.env);

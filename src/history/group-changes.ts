@@ -61,7 +61,7 @@ class Causes {
   admit(change: Change): string | undefined {
     const { service, causes = [], expiresMs, atMs } = change;
     const symptoms = causes.flatMap(({ symptom }) => symptom ?? []).sort();
-    // Drains with the same `--for` expire at slightly different times, so compare their lengths in minutes.
+    // Drains with the same `--for` expire at slightly different times, so compare their durations, rounded to minutes.
     const minutes = expiresMs && Math.round((expiresMs - atMs) / 60_000);
     const cause = [factsKey(change), minutes, ...symptoms].join("|");
     if (service === undefined || this.#admitted.has(cause)) return cause;

@@ -31,14 +31,15 @@ export function combineHistories(histories: readonly HistoryDocument[]): readonl
       rows.push(next);
     } else {
       same.seenIn.push(cluster);
-      // The messages of a problem that names the same failed clusters differ only in times and numbers.
+      // If two clusters recorded different messages, the row will name the cluster whose message it shows. That is unnecessary if the row
+      // lists failed clusters, because the messages then differ only in times and counts.
       if (same.message !== next.message && same.clusters === undefined) differing.add(same);
       same.lastedMs &&= Math.max(same.lastedMs, next.lastedMs ?? 0);
       same.longestMs &&= Math.max(same.longestMs, next.longestMs ?? 0);
       same.endMs &&= Math.max(same.endMs, next.endMs ?? 0);
     }
   }
-  // A message can be true only for the cluster that recorded it, for example if it says "own cluster".
+  // Name the cluster that recorded the message, because words such as "own cluster" are true only for that cluster.
   for (const row of differing) row.message += ` (as ${row.seenIn[0]} recorded it)`;
   for (const { seenIn } of rows) seenIn.sort();
   return rows;

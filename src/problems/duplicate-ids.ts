@@ -1,4 +1,7 @@
-/** Finds different clusters with one id. No daemon notices that until both connect to it, but a command with both contexts does. */
+/**
+ * Finds different clusters that have the same id. A daemon notices this only after both clusters connect to it, but a command can notice
+ * it earlier if it queries both contexts.
+ */
 import { isMember } from "../model/member.ts";
 import { byText } from "../model/names.ts";
 import type { SelfFacts } from "./facts.ts";
@@ -18,7 +21,7 @@ export interface IdentifiedContext {
   }[];
 }
 
-/** Returns a text that is equal for the clusters of one clusterset. A cluster id is unique only among those. */
+/** Returns a key that is the same for all clusters of one clusterset. Cluster ids are unique only within a clusterset. */
 export function clustersetKey({ trustDomain, clusterset }: Clusterset): string {
   return `${trustDomain}/${clusterset}`;
 }
@@ -28,7 +31,7 @@ export function listClustersWithSameId(
   own: IdentifiedContext,
   all: readonly IdentifiedContext[],
 ): readonly IdentifiedContext[] {
-  // Contexts with the same instance lead to one cluster. The instance is empty if the daemon has not read it.
+  // Contexts with the same instance UID lead to the same cluster. If the daemon has not read the UID, use the context's name instead.
   const instanceOf = ({ context, self }: IdentifiedContext): string => self.instanceUid || context;
   return all.filter(
     (other) =>
@@ -38,7 +41,7 @@ export function listClustersWithSameId(
   );
 }
 
-/** @returns one problem if another cluster of the clusterset has the id of `own`, and otherwise none */
+/** Returns one problem if another cluster of the clusterset has the same id as `own`, and otherwise an empty list. */
 export function findDuplicateId(
   own: IdentifiedContext,
   all: readonly IdentifiedContext[],
@@ -52,11 +55,11 @@ export function findDuplicateId(
 }
 
 /**
- * Whether both clusters have peers, and share none of them. They are then in two clustersets that only have the same name, as
- * staging and production do if both keep the default name.
+ * Whether both clusters have peers, but none in common. They then belong to separate clustersets that happen to have the same name, for
+ * example if staging and production both keep the default name.
  */
 function haveSeparatePeers(a: IdentifiedContext, b: IdentifiedContext): boolean {
-  // A peer that only dials out has no address, and is then known only by its id.
+  // Peers are compared by id and addresses. A peer that only dials out has no address, so only its id is compared.
   const peersOf = ({ peers }: IdentifiedContext): ReadonlySet<string> =>
     new Set(peers.filter(isMember).map(({ cluster, addresses }) => `${cluster} ${addresses.join()}`));
   const [first, second] = [peersOf(a), peersOf(b)];

@@ -5,26 +5,26 @@ import type { Problem } from "./problem.ts";
 
 /** While one of these problems lasts, the daemon decides where traffic should go, but writes no EndpointSlices. */
 const WRITE_OUTAGES: ReadonlySet<string> = new Set<ProblemCode>(["ApiUnavailable", "NoSequencer"]);
-/** These problems mean that the objects of one service differ from what the daemon has decided. */
+/** These problems mean that the Kubernetes objects of one service differ from the desired state. */
 const FAILED_WRITES: ReadonlySet<string> = new Set<ProblemCode>([
   "ImportRefused",
   "WrongEndpoints",
   "EndpointsMissing",
 ]);
 
-/** Finds the problem that stops all writes to the Kubernetes API. A write that only waits in a queue causes no such problem. */
+/** Finds a problem that stops all writes to the Kubernetes API. Writes that are only waiting in a queue do not count. */
 export function findWriteOutage(problems: readonly Problem[]): Problem | undefined {
   return problems.find(({ code }) => WRITE_OUTAGES.has(code));
 }
 
-/** The warning for each report about traffic. @returns undefined if the daemon can write */
+/** Returns the warning that reports about traffic show while the daemon cannot write to Kubernetes, or undefined if it can write. */
 export function describeWriteOutage(problems: readonly Problem[]): string | undefined {
   const outage = findWriteOutage(problems);
   if (outage === undefined) return undefined;
   return `The daemon cannot write to Kubernetes (${outage.code}), so changes of endpoints are not written. ClusterSet IPs and attached Services may lead to outdated endpoints`;
 }
 
-/** Whether the objects of at least one of the services are known not to follow the daemon's decisions. */
+/** Whether the daemon cannot write to Kubernetes at all, or has failed to write the objects of one of these services. */
 export function hasFailedWrites(services: readonly string[], problems: readonly Problem[]): boolean {
   const names = new Set<string | undefined>(services);
   return (

@@ -14,7 +14,7 @@ export function parseSettings(configMap: ConfigMap): Document {
   );
 }
 
-/** The key may be nested or have a dot. */
+/** Reads a setting such as `a.b`, which the YAML may contain either as nested maps or as one key with a dot. */
 export function readSetting(settings: Document, key: string): unknown {
   const all = fields(settings.toJS());
   return key.split(".").reduce<unknown>((group, name) => fields(group)[name], all) ?? all[key];
@@ -25,7 +25,7 @@ export function isUnset(value: unknown): boolean {
   return !value || (typeof value === "string" && /^(~|null|Null|NULL)$/.test(value));
 }
 
-/** Returns the fault if a group of settings, such as `dns`, is set to something other than a map. */
+/** Returns an error message if a group of settings, such as `dns`, is set to something other than a map. */
 export function findGroupFault(settings: Document, group: string): string | undefined {
   const value = readSetting(settings, group);
   if (isUnset(value) || isJsonObject(value)) return undefined;

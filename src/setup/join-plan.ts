@@ -22,9 +22,9 @@ export interface JoinOptions {
   readonly nowMs: number;
 }
 
-/** A connected member that has the same id as a joining cluster. */
+/** A connected member that a joining cluster would replace, because both have the same id. */
 export interface Eviction {
-  /** Says which context is connected to that member, and at which address. */
+  /** Names the context that is connected to the member, and the member's addresses. */
   readonly message: string;
   readonly hasOtherCa: boolean;
 }
@@ -96,14 +96,14 @@ function chooseAdmission(
   return earliest ?? (hasJoined ? undefined : timestamp(nowMs));
 }
 
-/** Finds out whether `here` is connected to a different cluster that has the id of `newcomer`. */
+/** Returns an eviction if `here` is connected to a different cluster that has the same id as `newcomer`. */
 export function findEviction(here: JoiningCluster, newcomer: JoiningCluster): Eviction | undefined {
   const { cluster, trustBundle } = newcomer.identity;
   const { spec, status } = findMember(here, cluster) ?? {};
   if (here === newcomer || !isInContact({ verdict: status?.verdict ?? "" })) return undefined;
   const hasOtherCa = spec?.trustBundle !== undefined && !hasCommonKey(spec.trustBundle, trustBundle);
   const [connected, joining] = [status?.instanceUid, findMember(newcomer, cluster)?.status?.instanceUid];
-  // A cluster that has only replaced its CA keeps its instance. If an instance is unknown, the CA is the only evidence.
+  // Compare the instance UIDs, because a cluster keeps its UID when it replaces its CA. If either UID is unknown, compare the CAs.
   if (!(connected && joining ? connected !== joining : hasOtherCa)) return undefined;
   const addresses = status?.addresses ?? spec?.addresses ?? [];
   const place = addresses.length > 0 ? `, at ${addresses.join(", ")}` : "";

@@ -43,7 +43,7 @@ export async function checkGatewayRoutes(
   return findings;
 }
 
-/** Every installation of Gateway API has HTTPRoute. So a cluster without that kind costs one request, and gets no notice. */
+/** Lists the routes of all kinds. If HTTPRoute is not served, Gateway API is not installed, so the other kinds are not requested. */
 async function listRoutes(api: ObjectApi): Promise<readonly Route[]> {
   const listHttpRoutes = async () =>
     (await api.isServed("HTTPRoute")) ? api.list("HTTPRoute", {}, readRoute) : undefined;
@@ -88,7 +88,10 @@ async function judgeBackend(
   };
 }
 
-/** Reads the EndpointSlices, as a gateway does. Only those of a derived Service include the pods that its selector finds. */
+/**
+ * Whether the import's EndpointSlices have a ready endpoint. If the import has a derived Service, this reads the slices of that Service,
+ * because only they include the pods that its selector matches.
+ */
 async function hasReadyEndpoints(api: ObjectApi, { service, derivedService }: Import): Promise<boolean> {
   const labelSelector =
     derivedService === undefined

@@ -5,7 +5,7 @@ import type { KubeObject } from "../../setup/object-types.ts";
 import { fields, items, text } from "../../text/json.ts";
 
 export interface Backend {
-  /** `other` is any kind that only some controllers know, including the custom filters of a route. */
+  /** `other` stands for any kind that only some gateway controllers support, including a route's custom filters. */
   readonly kind: "Service" | "ServiceImport" | "other";
   readonly namespace: string;
   readonly name: string;
@@ -15,15 +15,15 @@ export interface Route {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
-  /** Each backend once, even if several rules name it. */
+  /** Each backend is listed once, even if several rules refer to it. */
   readonly backends: readonly Backend[];
   /** The conditions in which a controller reports an unusable backend. */
   readonly failures: readonly Condition[];
 }
 
-/** `ResolvedRefs` is standard. Envoy Gateway reports a backend without endpoints in `BackendsAvailable`. */
+/** Gateway API defines `ResolvedRefs`. Envoy Gateway adds `BackendsAvailable`, in which it reports a backend without endpoints. */
 const BACKEND_CONDITIONS: ReadonlySet<string> = new Set(["ResolvedRefs", "BackendsAvailable"]);
-/** A missing ReferenceGrant or a wrong port is a mistake in the route, which a Service as the backend would not repair. */
+/** These reasons mean that the route itself is wrong, so replacing its ServiceImport backend with a Service would not help. */
 const MISTAKES_IN_ROUTE: ReadonlySet<string> = new Set([
   "RefNotPermitted",
   "PortNotFound",
@@ -55,8 +55,8 @@ function readBackend(reference: unknown, routeNamespace: string): Backend {
 }
 
 /**
- * Returns the condition that reports this ServiceImport as unusable. A condition applies to the whole route, so only its reason
- * and its message show which backend has failed.
+ * Returns the route's condition that reports this ServiceImport as unusable. Conditions apply to the whole route, so the failed backend
+ * has to be inferred from their reason and message.
  */
 export function findFailure({ backends, failures }: Route, serviceImport: Backend): Condition | undefined {
   const { namespace, name } = serviceImport;

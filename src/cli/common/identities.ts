@@ -1,4 +1,4 @@
-/** Helps the commands that do not list problems to tell the clusters of their contexts apart. */
+/** Detects contexts that lead to different clusters with the same id, for the commands that do not print a list of problems. */
 import { CLI_COMMAND } from "../../config/command-names.ts";
 import { findDuplicateId, type IdentifiedContext } from "../../problems/duplicate-ids.ts";
 import { mapClusters } from "./context-groups.ts";
@@ -7,7 +7,7 @@ import { MARKS } from "./text.ts";
 
 const NOT_IDENTIFIED = "another cluster with the same id may be overlooked";
 
-/** Reads the identity of each context that has answered. A single context has nothing to be compared with, and is not read. */
+/** Reads the identity of each context that has answered. Returns none if only one has answered, because there is nothing to compare. */
 export async function readIdentities(
   session: Session,
   answers: readonly Answer<object>[],
@@ -22,7 +22,7 @@ export async function readIdentities(
   return identities.flat();
 }
 
-/** Prints a warning on standard error for each id that two clusters of one clusterset have. */
+/** Prints a warning on standard error for each id that is used by several clusters of one clusterset. */
 export function warnOfDuplicateIds({ output }: Session, all: readonly IdentifiedContext[]): void {
   const lines = all
     .flatMap((each) => findDuplicateId(each, all))
@@ -30,7 +30,7 @@ export function warnOfDuplicateIds({ output }: Session, all: readonly Identified
   output.error(...new Set(lines));
 }
 
-/** Like {@link warnOfDuplicateIds}, for answers that have only the id. It queries only the daemons whose ids are equal. */
+/** Like {@link warnOfDuplicateIds}, but for answers that contain only the cluster id. Only daemons that share an id are queried. */
 export async function checkEqualIds(
   session: Session,
   answers: readonly { readonly context: string; readonly cluster: string }[],

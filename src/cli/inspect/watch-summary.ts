@@ -12,8 +12,8 @@ import {
 } from "./status-report.ts";
 
 /**
- * The state of a cluster, as `status --watch` compares it. It has no ages, round-trip times or messages of problems, which
- * change while the state stays the same. It also omits the peers' pod counts, which change with each scaling.
+ * The part of a cluster's status that `status --watch` compares to detect a change. It omits ages, round-trip times, problem messages and
+ * the peers' pod counts, because these change often while the state of the cluster stays the same.
  */
 interface ClusterSummary {
   readonly problems: readonly Pick<
@@ -38,7 +38,7 @@ export function summarizeForWatch(
   report: Answer<StatusReport | NamespaceReport>,
 ): ClusterSummary | NamespaceReport | "noAnswer" {
   if (report.error !== undefined) return "noAnswer";
-  // A report that was read from the objects of a namespace has no ages, so all of it is compared.
+  // A NamespaceReport contains no ages, so the whole report can be compared.
   if ("source" in report) return report;
   const { exported, imported, moved, leavingRegion, promotable } = report;
   return {

@@ -48,7 +48,10 @@ export function keepUserChanges(defaults: KubeObject, live: KubeObject | undefin
   return { object: { ...defaults, metadata: { ...defaults.metadata, annotations }, spec }, kept };
 }
 
-/** Returns a warning if an object's record of the defaults is unreadable. {@link keepUserChanges} then keeps fewer changes. */
+/**
+ * Returns a warning if the annotation that records an object's defaults is invalid. Without that annotation, {@link keepUserChanges}
+ * cannot recognize all of the user's changes.
+ */
 export function invalidRecordWarnings(live: KubeObject | undefined): readonly string[] {
   const recorded = live?.metadata.annotations?.[DEFAULTS_ANNOTATION];
   if (live === undefined || !recorded || isJsonObject(parseJson(recorded))) return [];

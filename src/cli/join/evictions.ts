@@ -1,7 +1,7 @@
 import { findEviction, type JoiningCluster } from "../../setup/join-plan.ts";
 import type { Session } from "../common/session.ts";
 
-/** Returns a warning for each connected member whose ClusterSetMember the join would give to another cluster with the same id. */
+/** Returns a warning if the join would replace a connected member with a different cluster that has the same id. */
 export function evictionLines(session: Session, clusters: readonly JoiningCluster[]): readonly string[] {
   return clusters.flatMap((newcomer) => {
     const { context, identity } = newcomer;

@@ -17,7 +17,7 @@ const MAX_ERROR_LENGTH = 64 * 1024;
 const PROMPT_AFTER_MS = 700;
 /** Lines that kubectl itself writes to standard error while it keeps running, among them those in the format of klog. */
 const LOG_LINES = /^([IWEF]\d{4} |Warning: |Error from server|error: ).*\n?/gm;
-/** The log of `kubectl proxy`. All other lines can be from a login plugin, even those that look like kubectl's errors. */
+/** Matches the log lines of `kubectl proxy`. Any other line may come from a login plugin, even if it looks like an error of kubectl. */
 const PROXY_LOG_LINES = /^([IW]\d{4} |E\d{4} [^\]\n]* proxy_server\.go:).*\n?/gm;
 
 let terminalQueue: Promise<unknown> = Promise.resolve();

@@ -8,7 +8,7 @@ import { ownPolicyOf } from "./own-policy.ts";
 import type { Started } from "./started.ts";
 import { listOwnProblems } from "./status-facts.ts";
 
-/** Why this cluster's daemon cannot write any endpoints. @returns undefined if it can */
+/** Returns the reason why this cluster's daemon cannot write any endpoints, or undefined if it can write them. */
 export function whyUnwritten(started: Started): string | undefined {
   return describeWriteOutage(listOwnProblems(started));
 }
@@ -80,7 +80,7 @@ export function whyNotImported(started: Started, service: ServiceName): string {
   return `No cluster exports a service ${service}${because ?? ""}`;
 }
 
-/** The commands read these lines: see `parseRefusedExports`. */
+/** The CLI parses these lines in `parseRefusedExports`, so their wording must match that function. */
 function explainMissingGrants({ pipeline }: Started, service: ServiceName): readonly string[] {
   const excluded = pipeline?.grants.excludedFrom(service) ?? [];
   return excluded.map(

@@ -5,7 +5,7 @@ import type { MemberView } from "../../model/member.ts";
 import { byText, type ClusterId, isClusterId } from "../../model/names.ts";
 import type { NeverConnectedFacts, SeedFacts } from "../../problems/facts.ts";
 
-/** Lists the clusters that have a ClusterSetMember here, are not revoked, and have never connected. Gossip does not know them. */
+/** Lists the clusters that have a ClusterSetMember here and are not revoked, but are unknown to gossip because they never connected. */
 export function findNeverConnected(
   objects: Iterable<ClusterSetMemberObject>,
   self: ClusterId,

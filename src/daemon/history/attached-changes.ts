@@ -70,7 +70,10 @@ export class AttachedChanges {
   }
 }
 
-/** A policy orders the own pods of a Service only while they are exported. So a change of that export can move traffic in any direction. */
+/**
+ * Marks a cause that concerns this cluster's export as able to move traffic in either direction. The reason is that a policy ranks the
+ * local pods of a Service only while they are exported.
+ */
 function forExportedService(cause: Cause, { clusters }: ImportedService): Cause {
   const isOfOwnExport = clusters.some(({ own, cluster }) => own && cluster === cause.cluster);
   return isOfOwnExport ? { ...cause, effect: "any" } : cause;

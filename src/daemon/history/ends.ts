@@ -26,7 +26,7 @@ export interface Situation {
   readonly hasPauseJustBegun: boolean;
 }
 
-/** Why a state is no longer reported. `kind` is stored as the cause of the entry. */
+/** The reason why a state is no longer reported. `kind` is stored as the cause in the history entry. */
 interface Reason {
   readonly kind: string;
   readonly text: string;
@@ -146,7 +146,7 @@ function judgePods(
   const ready = failedPods.filter((pods) => hasReadyEndpoint(table, cluster, pods));
   if (ready.length === 0)
     return { kind: "podsRemoved", text: "the failed pods are gone, or are no longer ready" };
-  // `NodeDown` comes from the node check, which has no findings about pods.
+  // Exclude `NodeDown`, because it comes from the node check, and `hasLapsed` covers only the health check of pods.
   const isOfLocalPods = cluster === self && code !== "NodeDown";
   return isOfLocalPods && ready.every((pods) => health.hasLapsed(pods)) ? LAPSED : undefined;
 }
@@ -162,7 +162,10 @@ function hasReadyEndpoint(table: Table, cluster: string, { service, node, addres
   });
 }
 
-/** Corrects the cause of a move if the local pods get their traffic back only because their findings have lapsed. */
+/**
+ * Replaces the cause "recovery" if local pods get their traffic back without having responded. That happens if the health check can no
+ * longer judge the pods, and so stops reporting them as failed.
+ */
 export function withLapsedFindings(
   move: Move,
   service: ServiceName,

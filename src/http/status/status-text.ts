@@ -44,7 +44,7 @@ export function statusText(
   ].join("\n");
 }
 
-/** The result of this daemon's attempts to connect to a member that has never connected. */
+/** Describes this daemon's attempts to reach a member that has never connected. */
 export function attemptsText({ addresses, lastError }: NeverConnected): string {
   if (lastError !== undefined) return `Last attempt, at ${lastError.address}: ${lastError.message}`;
   return addresses.length > 0

@@ -20,7 +20,7 @@ export interface AttachmentReport extends Split {
   /** Describes the return for which other clusters keep a part of the traffic. */
   readonly returning?: string;
   readonly problems: readonly AttachmentProblem[];
-  /** Remarks on the names of remote pods, on matches of ports, and on topology hints. Absent if there are none. */
+  /** Notes about the names of remote pods, how ports were matched, and topology hints. Absent if there are none. */
   readonly notes?: readonly string[];
 }
 

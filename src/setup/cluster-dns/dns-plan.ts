@@ -40,9 +40,9 @@ export interface DnsPlan {
   readonly outdatedBlocks: readonly OutdatedBlock[];
   /** The zones that CoreDNS answers itself. Its SOA record equals the daemon's, so the daemon's check passes without forwarding. */
   readonly locallyAnsweredZones: readonly string[];
-  /** Whether a setting is invalid. The server may then work with its former settings, but only until it restarts. */
+  /** Whether a setting is invalid. The DNS server may still work with its last valid settings, but only until it restarts. */
   readonly hasInvalidSetting: boolean;
-  /** Whether pods query kube-dns with dnsmasq, and no node cache. {@link DNSMASQ_NOTICE} describes the effect. */
+  /** Whether pods query the dnsmasq of kube-dns directly, without NodeLocal DNSCache. {@link DNSMASQ_NOTICE} describes the risk. */
   readonly isDnsmasqUncached: boolean;
   /** The address that pods query, if it is neither a Service nor a node cache. The plan is then for the usual server. */
   readonly unknownResolver?: string | undefined;
@@ -60,12 +60,12 @@ export const NOTHING_TO_DO: DnsPlan = {
   isDnsmasqUncached: false,
 };
 export const MANUAL = "see deploy/manual/reference/dns.md";
-/** dnsmasq repeats a query from the same source port, so connection tracking sends each repetition to the same silent replica. */
+/** dnsmasq retries a query from the same source port, so connection tracking sends each retry to the same unresponsive replica. */
 export const DNSMASQ_NOTICE =
   "with kube-dns, most lookups of a busy name can fail while one replica of the daemon is silent. NodeLocal DNSCache prevents that";
 export const UPDATE_STEP = "In that block, replace force_tcp by prefer_udp";
 
-/** The plan for an invalid setting. It proposes no new value, because that could lack parts of the user's value. */
+/** Returns a plan in which the user corrects an invalid setting. It proposes no value, because that could drop parts of the user's value. */
 export function planCorrection(instruction: string, zones: readonly string[]): DnsPlan {
   return { ...NOTHING_TO_DO, missingZones: zones, instructions: [instruction], hasInvalidSetting: true };
 }

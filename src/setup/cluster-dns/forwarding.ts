@@ -28,7 +28,7 @@ export interface DaemonView {
 }
 
 interface DnsSettings extends Pick<Wanted, "zones" | "reverseRanges"> {
-  /** Set if the group `dns` cannot be read. The other fields then have the defaults. */
+  /** The error message if `dns` in the daemon's settings is not a map. The other fields then have their defaults. */
   readonly fault: string | undefined;
 }
 

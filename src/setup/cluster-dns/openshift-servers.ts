@@ -1,4 +1,4 @@
-/** Reads and plans `spec.servers` of OpenShift's DNS operator. The API server has validated that field. */
+/** Reads `spec.servers` of OpenShift's DNS operator and plans changes to it. The API server has already validated that field. */
 import { fields, items, type JsonObject, text } from "../../text/json.ts";
 import type { KubeObject } from "../object-types.ts";
 import { type Forwarded, hostOfUpstream, zonesOf } from "./server-blocks.ts";
@@ -17,7 +17,10 @@ export function readOpenShiftServers(operator: KubeObject): Forwarded {
   );
 }
 
-/** Takes the zones out of all other entries, because CoreDNS does not start with two blocks for a zone. */
+/**
+ * Returns `spec.servers` with an entry that forwards the zones to the daemon. The zones are removed from all other entries, because
+ * CoreDNS does not start if two blocks have the same zone.
+ */
 export function planOpenShiftServers(
   operator: KubeObject,
   zones: readonly string[],
@@ -29,7 +32,7 @@ export function planOpenShiftServers(
   return [...others, { name: OWN_NAME, zones, forwardPlugin }];
 }
 
-/** Removes the zones from each entry, and then the entries that have no zone left. */
+/** Removes the zones from each entry, and drops the entries that have no zone left. */
 export function serversWithout(operator: KubeObject, zones: readonly string[]): readonly JsonObject[] {
   const isKept = (written: string) => zonesOf(written).some((zone) => !zones.includes(zone));
   return serversOf(operator)

@@ -76,7 +76,7 @@ function planServer({ server, cache }: ClusterDns, kubeDns: KubeDnsSettings, wan
       return withSyntaxErrors(server, wanted, () => planCoreDns(server, wanted, isKubespray ?? false));
     }
     case "kube-dns":
-      // The cache accepts fewer values than kube-dns, so it ignores the ConfigMap whenever either of them does.
+      // If there is a cache, name it in the instruction, because it rejects every value that kube-dns rejects, and some more.
       if (kubeDns.kind === "invalid")
         return planInvalidConfigMap(cache ? CACHE : "kube-dns", kubeDns.fault, wanted);
       return planEntries(forwardedBy(kubeDns.stubDomains), wanted, (zones) =>
@@ -132,9 +132,9 @@ function planInvalidConfigMap(reader: string, fault: string, { zones }: Wanted):
 function planCache(cache: ConfigSource, dns: ClusterDns, kubeDns: KubeDnsSettings, wanted: Wanted): DnsPlan {
   if (kubeDns.kind === "valid") return planCacheZones(cache, dns, kubeDns.stubDomains, wanted);
   const plan = planCacheZones(cache, dns, new Map(), wanted);
-  // With kube-dns, `planServer` reports the fault.
+  // If the server is kube-dns, `planServer` already reports the invalid ConfigMap.
   if (dns.server.kind === "kube-dns") return plan;
-  // The fault does not affect the daemon's zones if the cache's own Corefile forwards them, and no stub domain names them.
+  // The invalid ConfigMap is harmless if the cache's own Corefile forwards the daemon's zones, and no stub domain names them.
   const written = dns.kubeDnsData.stubDomains?.toLowerCase() ?? "";
   const isAffected = plan.missingZones.length > 0 || wanted.zones.some((zone) => written.includes(zone));
   return isAffected ? planInvalidConfigMap(CACHE, kubeDns.fault, wanted) : plan;
@@ -168,7 +168,7 @@ function planCacheZones(
     (zone) =>
       !isStubDomain(zone) && !upstreamsOf(findServingBlock(blocks, zone, port), zone).some(leadsToDaemon),
   );
-  // With kube-dns, `planServer` checks the addresses of the stub domains.
+  // Skip this check if the server is kube-dns, because `planServer` already checks the addresses of the stub domains.
   const staleZones = zones.filter(
     (zone) =>
       dns.server.kind !== "kube-dns" &&

@@ -1,4 +1,4 @@
-/** Finds the forwarding that only the user can remove: the stub domains of kube-dns, and the servers of OpenShift's DNS operator. */
+/** Finds the forwarding rules that the user must remove by hand: stub domains of kube-dns, and servers of OpenShift's DNS operator. */
 import { listText } from "../../text/printable.ts";
 import type { ObjectApi } from "../object-api.ts";
 import type { ConfigMap, KubeObject } from "../object-types.ts";
@@ -10,14 +10,17 @@ import { formatStubDomains, forwardedBy, KUBE_DNS_CONFIG_MAP, parseKubeDnsSettin
 
 interface Daemon {
   readonly zones: readonly string[];
-  /** Undefined if Service causeway-dns is already deleted. */
+  /** The address of Service causeway-dns, or undefined if that Service is already deleted. */
   readonly address: string | undefined;
 }
 
 const NOT_CHECKED = "the cluster's DNS may keep forwarding to the daemon";
 const RISK = "Queries to an address without a server can make kube-dns fail for other names too";
 
-/** Call this before Service causeway-dns is deleted. A failed read is only reported, because the result is only advice. */
+/**
+ * Returns the steps that the user must take to stop forwarding to the daemon. Call this before Service causeway-dns is deleted, because it
+ * reads that Service's address. A failed read is reported but not thrown, because the steps are only advice.
+ */
 export async function readRemovalSteps(api: ObjectApi, namespace: string): Promise<readonly string[]> {
   const [configMap, operator] = await Promise.all([
     api.unlessFailed(api.get("ConfigMap", "kube-dns", SYSTEM_NAMESPACE), NOT_CHECKED),
@@ -39,7 +42,7 @@ async function readDaemon(api: ObjectApi, namespace: string): Promise<Daemon> {
 
 function stubDomainSteps({ data = {} }: ConfigMap, daemon: Daemon): readonly string[] {
   const settings = parseKubeDnsSettings(data, false);
-  // kube-dns keeps its last valid settings, which may have the daemon's zones even if the invalid text does not.
+  // Always warn about invalid settings, because kube-dns keeps its last valid ones, which may still forward the daemon's zones.
   if (settings.kind === "invalid")
     return [
       `${settings.fault}. Correct it, and remove any stub domain for ${daemon.zones.join(", ")}. ${RISK}`,
@@ -62,7 +65,7 @@ function openShiftSteps(operator: KubeObject, daemon: Daemon): readonly string[]
 
 /** Returns the daemon's zones, and every other zone that is forwarded only to the daemon, such as a reverse zone. */
 function findOwnZones(forwarded: Forwarded, { zones, address }: Daemon): Forwarded {
-  // If the daemon's Service is already deleted, the servers of its zones stand in for its address.
+  // If the daemon's Service is already deleted, assume that its address is the one to which the daemon's zones are forwarded.
   const addresses = address === undefined ? zones.flatMap((zone) => forwarded.get(zone) ?? []) : [address];
   const leadsToDaemon = (servers: readonly string[]) =>
     servers.length > 0 && servers.every((server) => addresses.includes(server));
@@ -73,7 +76,10 @@ function forwardsText(own: Forwarded): string {
   return `still forwards ${listText([...own.keys()])} to ${listText([...new Set([...own.values()].flat())])}`;
 }
 
-/** An address that is not the daemon's may be a former one, or may belong to another implementation of the zone. */
+/**
+ * Adds a caution if a zone is forwarded to an address other than the daemon's. That may be a former address of the daemon, but it may also
+ * belong to another DNS server that is still in use.
+ */
 function stepStart(own: Forwarded, { address }: Daemon): string {
   const isOnlyDaemon = [...own.values()].flat().every((server) => server === address);
   return isOnlyDaemon ? "Set" : "Unless another server answers there, set";

@@ -56,7 +56,7 @@ export interface Configuration {
   readonly userFile: ConfigFile | undefined;
 }
 
-/** The servers of each forwarded zone, without the default port. */
+/** Maps each forwarded zone to the addresses of its servers. The default port is omitted. */
 export type Forwarded = ReadonlyMap<string, readonly string[]>;
 
 export const IMPORTED_KEY = "causeway.server";

@@ -1,4 +1,4 @@
-/** Reads ConfigMap kube-dns by the rules of kube-dns and NodeLocal DNSCache (kubernetes/dns, pkg/dns/config). */
+/** Parses ConfigMap kube-dns by the same rules as kube-dns and NodeLocal DNSCache (kubernetes/dns, pkg/dns/config). */
 import { parseAddress } from "../../model/network/address.ts";
 import { parseHostPort } from "../../model/network/host-port.ts";
 import { isJsonObject, parseJson, type StringMap } from "../../text/json.ts";
@@ -22,7 +22,7 @@ const MAX_UPSTREAMS = 3;
 export function parseKubeDnsSettings(data: StringMap, hasCache: boolean): KubeDnsSettings {
   const invalid = (key: string, fault: string) =>
     ({ kind: "invalid", fault: `${key} of ${KUBE_DNS_CONFIG_MAP} ${fault}` }) as const;
-  // A blank value contains no domain that a new value could drop.
+  // Treat a blank value as an empty map. Replacing it is safe, because it contains no domain that could be lost.
   const stubDomains = parseStubDomains(data.stubDomains?.trim() || "{}", hasCache);
   if (typeof stubDomains === "string") return invalid("stubDomains", stubDomains);
   const fault = findUpstreamFault(data.upstreamNameservers ?? "[]");
@@ -37,7 +37,7 @@ export function formatStubDomains(stubDomains: StubDomains): string {
   return JSON.stringify(Object.fromEntries(stubDomains));
 }
 
-/** @returns the fault, if the value is invalid */
+/** Returns the stub domains, or an error message if the value is invalid. */
 function parseStubDomains(json: string, hasCache: boolean): StubDomains | string {
   const value = parseJson(json);
   if (value === undefined) return "is invalid JSON";

@@ -21,7 +21,7 @@ export interface FaultMatch {
   readonly name?: string;
   /** Pattern for the path and query, to match documents such as `/openapi/v3` and `/readyz`. */
   readonly path?: RegExp;
-  /** The header `User-Agent`. With `causeway`, the fault applies to the daemon, and not to kubectl. */
+  /** Matches the header `User-Agent`. For example, `causeway` applies the fault to the daemon but not to kubectl. */
   readonly userAgent?: string;
   /** Maximum number of requests; default: unlimited. */
   readonly times?: number;
