@@ -12,7 +12,10 @@ test("HealthCheck finds a third of 1,000 nodes with 150,000 pods within 48 s, an
   assert.ok(peer.world.peakPerSecond(0) <= 600, `${peer.world.peakPerSecond(0)} per second`);
 });
 
-/** `released` is the sum of the samples with version 0.12.0. Measure it again if the layout or the model of the network changes. */
+/**
+ * `released` is the sum of the samples of `sampleHealthyPodsLeftOut`, measured with version 0.12.0. Measure it again if the layout or the
+ * network model changes.
+ */
 const POLICY_SCENES = [
   { nodeCount: 300, podCount: 6_000, serviceCount: 2_000, percent: 80, released: 1_123 },
   { nodeCount: 300, podCount: 6_000, serviceCount: 1_000, percent: 90, released: 1_703 },

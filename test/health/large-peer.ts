@@ -3,15 +3,15 @@ import { WEST } from "../resolve/builders.ts";
 import { seededRandom } from "../sim/world/random.ts";
 import { isDaemon, pod, World } from "./world.ts";
 
-/** The services take turns in this many namespaces. */
+/** The services are distributed round-robin over this many namespaces. */
 const NAMESPACES = 100;
 
 export interface Layout {
   readonly nodeCount: number;
   readonly podCount: number;
-  /** Must divide `podCount`. */
+  /** `podCount` must be a multiple of this number. */
   readonly serviceCount: number;
-  /** Whether each pod gets a random node. Otherwise the nodes take turns. */
+  /** If true, each pod runs on a random node. Otherwise the pods are distributed round-robin. */
   readonly isRandom?: boolean;
 }
 
@@ -20,12 +20,15 @@ interface Placement {
   readonly node: number;
 }
 
-/** The health check of east, which imports many services of equal size from west. Every third node of west is in one zone. */
+/**
+ * Runs the health check of east, which imports many services of equal size from west. Every third node of west belongs to the zone that
+ * {@link loseZone} cuts off.
+ */
 export class LargePeer implements Disposable {
   readonly world = new World();
   readonly #zoneSize: number;
   readonly #services: string[] = [];
-  /** The key is a pod's address. */
+  /** The service and the node of each pod, by pod address. */
   readonly #placements = new Map<string, Placement>();
   #isZoneLost = false;
 
@@ -46,7 +49,7 @@ export class LargePeer implements Disposable {
     }
   }
 
-  /** @returns a function that repairs the zone */
+  /** Makes the pods in the zone unreachable, and returns a function that repairs the zone. */
   loseZone({ withDaemons = false } = {}): () => void {
     this.#isZoneLost = true;
     const repair = this.world.network.fail((address) =>
@@ -58,7 +61,7 @@ export class LargePeer implements Disposable {
     };
   }
 
-  /** Blocks the daemon in this share of the namespaces, as new NetworkPolicies would. Their pods stay healthy. */
+  /** Blocks the daemon's probes in the given fraction of the namespaces, as new NetworkPolicies would. The pods stay healthy. */
   addPolicies(ratio: number): void {
     const namespaceCount = Math.round(ratio * Math.min(NAMESPACES, this.#services.length));
     this.world.network.fail(({ host }) => {
@@ -67,7 +70,10 @@ export class LargePeer implements Disposable {
     });
   }
 
-  /** Counts the nodes that have a finding for all their pods. A finding for one namespace leaves traffic on the other pods. */
+  /**
+   * Counts the nodes that the health check avoids entirely. Findings for one namespace do not count, because the node's other pods still
+   * get traffic.
+   */
   countLeftNodes(): { readonly inZone: number; readonly elsewhere: number } {
     const { list } = this.world.check.findingsOf(WEST);
     const nodes = list.flatMap(({ node, namespace }) => (namespace === undefined && node) || []).map(Number);
@@ -75,17 +81,17 @@ export class LargePeer implements Disposable {
     return { inZone, elsewhere: nodes.length - inZone };
   }
 
-  /** Advances the time until traffic has left the whole zone, for at most five minutes. @returns the seconds that have passed */
+  /** Advances the clock until all nodes of the zone are avoided, for at most five minutes. Returns the elapsed seconds. */
   async untilZoneIsLeft(): Promise<number> {
     return await this.#secondsUntil(() => this.countLeftNodes().inZone === this.#zoneSize);
   }
 
-  /** Like {@link untilZoneIsLeft}, until no node has a finding. */
+  /** Like {@link untilZoneIsLeft}, but waits until the health check has no findings left. */
   async untilZoneIsUsed(): Promise<number> {
     return await this.#secondsUntil(() => this.world.check.findingsOf(WEST).list.length === 0);
   }
 
-  /** Advances the time. Every 5 s, it counts the healthy pods that have a finding. */
+  /** Advances the clock by `seconds`, and counts every 5 s how many healthy pods the health check avoids. */
   async sampleHealthyPodsLeftOut(seconds: number): Promise<readonly number[]> {
     const counts: number[] = [];
     for (let passed = 0; passed < seconds; passed += 5) {

@@ -1,4 +1,7 @@
-/** Version 0.12.0 writes slices that cut off Linkerd's clients, and that lead a proxy in panic mode to a standby. */
+/**
+ * Tests upgrades from and rollbacks to 0.12.0. The EndpointSlices of that version make Linkerd's clients lose endpoints, and let a proxy in
+ * Envoy's panic mode send traffic to a standby.
+ */
 import assert from "node:assert/strict";
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -57,7 +60,7 @@ test("Linkerd's client keeps the local pods in an upgrade from 0.12.0, and loses
   assert.deepEqual(scene.reachedByLinkerd(), ALL_PODS);
   await replaceDaemon(scene, await loadRelease());
   assert.deepEqual(scene.reachedByLinkerd(), [WEST_POD]);
-  // An old replica can lead again during an upgrade. The next leader of today's version repairs that.
+  // A 0.12.0 replica can become the leader again during an upgrade. The next leader of the current version must repair its slices.
   await replaceDaemon(scene, startToday);
   assert.deepEqual(scene.reachedByLinkerd(), ALL_PODS);
 });

@@ -125,7 +125,7 @@ for (const [where, platform] of Object.entries(PLATFORMS))
 test("an upgrade from 0.12.0 writes each slice with ready local pods twice beside Linkerd", {
   skip,
 }, async (t) => {
-  // These are the slices of the derived Service and of basket.
+  // Two slices are written twice each: one of the derived Service, and one of the Service basket.
   assert.equal(await countWritesOfUpgrade(t, "0.12.0", { dataPlane: "linkerd" }), 2 * 2);
 });
 
@@ -134,7 +134,7 @@ test("an upgrade from 0.12.0 writes each slice of a cluster that after: Nothing 
 }, async (t) => {
   const excludeOthers = ({ cluster }: Scene) =>
     cluster.setRules(CART, { ...DEFAULT_RULES, tiers: [{ kind: "ownCluster" }], after: "nothing" });
-  // Only the derived Service has a slice of west.
+  // Only one slice is written, because only the derived Service has a slice with the endpoints of west.
   assert.equal(await countWritesOfUpgrade(t, "0.12.0", {}, excludeOthers), 1);
 });
 
@@ -147,6 +147,6 @@ test("an upgrade from 0.12.0 writes each slice of a standby once", { skip }, asy
     const pod = makeEndpoint("10.2.0.1", { ports: PORTS });
     scene.setExport(makeState(WEST, { ports: PORTS, claim: { term: 0 }, followed }, [pod]));
   };
-  // These are the slices of west for the derived Service and for basket.
+  // Two slices have the endpoints of west: one of the derived Service, and one of the Service basket.
   assert.equal(await countWritesOfUpgrade(t, "0.12.0", {}, promoteEast), 2);
 });

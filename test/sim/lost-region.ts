@@ -14,7 +14,7 @@ export interface RegionLoss {
 }
 
 export interface RegionLossOptions extends Partial<SimulationOptions> {
-  /** If true, the surviving clusters change no export before the failure. That saves two thirds of the CPU time of the start. */
+  /** If true, only the clusters that will fail change their exports before the failure. This saves two thirds of the setup's CPU time. */
   readonly hasShortStart?: boolean;
 }
 

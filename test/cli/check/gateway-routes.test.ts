@@ -28,7 +28,7 @@ function slices(ready: boolean): object {
   return { items: [{ endpoints: [{ conditions: { ready } }] }] };
 }
 
-/** The import cart has a derived Service and a ready endpoint. The import db is headless. */
+/** Returns a cluster with two imports: cart, which has a derived Service and a ready endpoint, and db, which is headless. */
 async function clusterWithGatewayApi(): Promise<FakeCluster> {
   const status = () =>
     facts({

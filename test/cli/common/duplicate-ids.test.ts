@@ -1,4 +1,4 @@
-/** The contexts east and west lead to different clusters, whose daemons both report the id west. */
+/** Tests the CLI when the kubeconfig contexts east and west point to different clusters that both have the cluster id west. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Printer } from "../../../src/cli/common/printer.ts";
@@ -14,7 +14,7 @@ import { expectCommand } from "./expect-command.ts";
 
 const BOTH = "--contexts=east,west";
 const PROBLEM = /Contexts east and west lead to different clusters with the id west in clusterset/;
-/** The commands that continue, and their exit status with a duplicate id. */
+/** The commands that still run if two clusters have the same id, each with its expected exit status. */
 const REPORTS = [
   ["status", 2],
   ["check --only=daemon", 2],
@@ -29,7 +29,10 @@ const REPORTS = [
 ] as const;
 const REFUSING = ["drain west", "promote shop/cart --clear"];
 
-/** @param override the other fields of the identity, by the name of the context */
+/**
+ * Makes every daemon report the cluster id west.
+ * @param override returns further fields of `self` for the given context
+ */
 function asWest(override: (context: string) => object = () => ({})): StatusChanges {
   return ({ self }) => ({
     self: { ...self, cluster: "west", instanceUid: self.cluster, ...override(self.cluster) },
@@ -37,7 +40,7 @@ function asWest(override: (context: string) => object = () => ({})): StatusChang
   });
 }
 
-/** Each daemon has recorded a failover and a change, and predicts a loss for a service with its own number of pods. */
+/** Returns the data that a context's daemon serves: a failover, a traced change and a forecast whose pod count differs by context. */
 function sourcesOf(context: string): Partial<HttpSources> {
   const history = documentOf([change("shop/cart", NOW_MS - 1_000, "warning", `${context} failed`)], NOW_MS);
   const step = { origin: "west", startedAt: new Date(NOW_MS).toISOString(), steps: [], waitingFor: [] };
@@ -113,7 +116,7 @@ test("whatif counts the pods of each clusterset apart, and drain does not blame 
 });
 
 test("status and check do not take a context of another clusterset for a member with the same id", async (t) => {
-  // East has lost its peer west. The context west leads to a cluster with that id in another clusterset.
+  // East cannot reach its peer west. The context west points to a different cluster, which has the same id in another clusterset.
   await twoClusters(t, ({ self }) => ({
     self: { ...self, clusterset: self.cluster },
     ...(self.cluster === "east" && {

@@ -1,4 +1,4 @@
-/** Reports on a daemon that cannot write to Kubernetes, or that has never reached a member. */
+/** Tests what is reported about a daemon that cannot write to Kubernetes, or that has never connected to a member. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findSeparateGroups } from "../../../src/cli/inspect/separate-groups.ts";
@@ -21,7 +21,7 @@ const ADDRESS = "west.example:7300";
 const DIAL_ERROR = { address: ADDRESS, message: "no response within 5000 ms", atMs: NOW_MS };
 const FIRST_PAGE = { search: "", offset: 0, limit: 10 };
 
-/** Its `/explain` does not report the write outage, like that of an older daemon. */
+/** Returns a cluster with a fake daemon. As in older versions, the daemon's `/explain` does not report that writes fail. */
 function daemonWith(read: () => Partial<StatusFacts>): Promise<FakeCluster> {
   return fakeCluster({
     leader: {

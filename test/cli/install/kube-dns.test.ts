@@ -36,7 +36,7 @@ function clusterWith(t: TestContext, objects: readonly KubeObject[]): MemoryClus
   return east;
 }
 
-/** Sets the result of the daemon's own queries through the cluster's DNS. */
+/** Sets what `/status` reports about the test queries that the daemon sends through the cluster's DNS server. */
 function setForwarding(east: MemoryCluster, resolver: string, state: "verified" | "broken"): void {
   const reason = state === "broken" ? "timeout" : "";
   const forwarding = [{ zone: "clusterset.local", state, servers: [`${resolver}:53`], reason }];
@@ -135,7 +135,7 @@ test("uninstall prints the stub domains without the daemon's zones, and changes 
   await east.expect("uninstall --dry-run", 0, "…", ...lines);
   await east.expect("uninstall --yes", 0, "…", "✓ Causeway is removed", ...lines, "…");
   assert.deepEqual(east.objects.get("ConfigMap/kube-dns")?.data, { stubDomains: JSON.stringify(stubs) });
-  // Service causeway-dns is now deleted, so the command cannot tell whether the address was the daemon's.
+  // The first uninstall deleted Service causeway-dns, so the second cannot know whether the forwarding address was the daemon's.
   await east.expect(
     "uninstall --yes",
     0,

@@ -11,7 +11,10 @@ import { NEW_CA, OLD_CA } from "../install/authorities.ts";
 const JOIN = "join --contexts=east,west";
 const CONNECTED = /Context "east" is connected to another cluster with the id "west", at old\.example:7300/;
 
-/** East has accepted a cluster with the id west before. The cluster of context west has `NEW_CA`, and the instance `new`. */
+/**
+ * Returns two clusters, of which east already has a member with the id west. By default that member is a different cluster than the one
+ * behind the context west, which has `NEW_CA` and the instance UID `new`.
+ */
 async function withFormerWest(
   t: TestContext,
   { verdict = "connected", instanceUid = "old", trustBundle = OLD_CA.pem } = {},
@@ -32,7 +35,10 @@ async function withFormerWest(
   return cluster;
 }
 
-/** @returns the questions, which a user at a terminal answers with no */
+/**
+ * Simulates a user at a terminal who answers no to every question.
+ * @returns a list that collects the questions
+ */
 function declineOnTerminal(t: TestContext): readonly string[] {
   const questions: string[] = [];
   t.mock.method(Session.prototype, "confirm", async (question: string) => questions.push(question) < 0);

@@ -1,4 +1,4 @@
-/** A third cluster has the id of west, and its own CA. Each test depends on the tests before it. */
+/** Tests a third cluster that has the same id as west but a different CA. Each test depends on the tests before it. */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";

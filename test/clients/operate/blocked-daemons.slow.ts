@@ -1,4 +1,7 @@
-/** Reports on daemons that cannot reach a member or their API server. The clusters are not joined at first, and the tests build on each other. */
+/**
+ * Tests what is reported about daemons that cannot reach a member or their API server. The clusters are not joined at first, and each test
+ * depends on the tests before it.
+ */
 import assert from "node:assert/strict";
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,6 +1,6 @@
 /**
- * Follows the manual's page on gateways with Envoy Gateway and Envoy. Both clusters export `cart`, and the Gateway and the client
- * are in east. Each step continues with the state of the one before.
+ * Tests the manual's page on gateways with a real Envoy Gateway. Both clusters export `cart`, and the Gateway and the client are in east.
+ * Each step depends on the steps before it.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -43,7 +43,7 @@ async function scaleEast(replicas: number): Promise<void> {
   await east.kubectl.ok(`-n shop scale deployment cart --replicas=${replicas}`);
 }
 
-/** Exports the manual's `cart`, with pods that respond with the id of their cluster. */
+/** Deploys and exports the manual's example Service `cart`. Its pods respond with the id of their cluster. */
 async function exportCart(cluster: TestCluster): Promise<void> {
   const container = {
     name: "cart",
@@ -64,14 +64,14 @@ function startRequests(): Requests {
   return new Requests(east, { client: { [FLOW]: { kind: "openHttp1", url: gatewayUrl } } });
 }
 
-/** Sends requests through the Gateway, and counts the responses of each cluster. The other requests have failed. */
+/** Sends `SAMPLE_SIZE` requests through the Gateway, and counts the responses of each cluster. Failed requests are not counted. */
 async function sampleResponses(): Promise<{ readonly east: number; readonly west: number }> {
   const curl = `curl -s --parallel --parallel-immediate --max-time 3 '${gatewayUrl}[1-${SAMPLE_SIZE}]'`;
   const bodies = await east.exec("shop", "client", curl);
   return { east: bodies.match(/east/g)?.length ?? 0, west: bodies.match(/west/g)?.length ?? 0 };
 }
 
-/** Envoy chooses a backend at random, so callers repeat a sample that is too far off. */
+/** Asserts that `count` is about 10 % of a sample. Envoy chooses backends at random, so callers must retry if this fails. */
 function assertTenPercent(count: number): void {
   assert.ok(Math.abs(count / SAMPLE_SIZE - 0.1) <= 0.03, `${count} of ${SAMPLE_SIZE} requests`);
 }
@@ -182,7 +182,7 @@ step("drain refuses to drain west while cart-west exists", async () => {
 });
 
 step("the share of cart-west stays with a lost west", async () => {
-  // Both backends then lead to west, so responses of east show that the loss has reached Envoy.
+  // With this policy, both backends of the route send to west. So a later response from east proves that the failover has reached Envoy.
   await setPolicy(PREFER_WEST);
   await untilPasses("responses of only west", async () =>
     assert.deepEqual(await sampleResponses(), { east: 0, west: SAMPLE_SIZE }),

@@ -1,4 +1,4 @@
-/** Installs Envoy Gateway by its own Helm chart. Its controller and its Envoy run as pods, so they reach only the test's networks. */
+/** Installs Envoy Gateway with its Helm chart. The controller and Envoy run as pods, so they can reach only the test's networks. */
 import { chmodSync, cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { findHelm } from "../../clients/charts/helm.ts";
@@ -25,7 +25,7 @@ export async function installEnvoyGateway(shell: Shell, cluster: TestCluster): P
   addProgramImage("envoy-gateway", controller, []);
   addProgramImage("envoy", envoy, (await run("ldd", [envoy])).match(/\/\S+/g) ?? []);
   const chart = `${module}/charts/gateway-helm`;
-  // The module has only a template of the values. A release fills in the image and its pull policy.
+  // The Go module contains only a template of values.yaml, so set the image and the pull policy that a release would fill in.
   await shell.run(
     `${helm} install envoy-gateway ${chart} --namespace envoy-gateway-system --create-namespace \\
       --values ${chart}/values.tmpl.yaml \\
@@ -37,13 +37,13 @@ export async function installEnvoyGateway(shell: Shell, cluster: TestCluster): P
   return createGateway(cluster);
 }
 
-/** Makes an image with one program and its shared libraries available on all nodes. */
+/** Builds an image that contains one program and its shared libraries, and makes it available on all nodes. */
 function addProgramImage(name: string, program: string, libraries: readonly string[]): void {
   const { images } = readFacts();
   const layer = join(images, name);
   cpSync(program, join(layer, "bin", name));
   for (const library of libraries) cpSync(library, join(layer, library), { dereference: true });
-  // Envoy needs /dev/shm for shared memory, and /dev/stdout for its access log. The stand-in for the kubelet provides neither.
+  // Envoy needs /dev/shm for shared memory and /dev/stdout for its access log. The fake kubelet provides neither, so the image must.
   const sharedMemory = join(layer, "dev/shm");
   mkdirSync(sharedMemory, { recursive: true });
   chmodSync(sharedMemory, 0o777);

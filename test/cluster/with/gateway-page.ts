@@ -9,6 +9,6 @@ function firstYamlOf(page: string, section: string): string {
 
 /** The Service `cart-all`, the FailoverPolicy and the HTTPRoute. */
 export const RECIPE = firstYamlOf("topics/gateways", "The recipe");
-/** The HTTPRoute with 10 % for `cart-west`. */
+/** The HTTPRoute that sends 10 % of the requests to `cart-west`. */
 export const SPLIT = firstYamlOf("topics/gateways", "Split by weights");
 export const WEST_SERVICE = firstYamlOf("reference/dns", "Services with a ClusterSet IP");

@@ -5,14 +5,17 @@ import { NORTH, WEST } from "../../resolve/builders.ts";
 import { BusyCluster, preferring, servicesNamed } from "./busy-cluster.ts";
 import { slowDownResolver } from "./slow-resolver.ts";
 
-// The numbers of services and changes are those of `npm run bench -- churn --failover`.
+// The number of services and the rate of changes are the same as in `npm run bench -- churn --failover`.
 const MOVING = servicesNamed("moving-", 40);
 const CHURNING = servicesNamed("churning-", 300);
 const CHANGES_PER_SECOND = 250;
-/** The resolver then manages only 200 services per second. */
+/** The time to resolve one service. It limits the resolver to 200 services per second, which is less than `CHANGES_PER_SECOND`. */
 const RESOLVE_MS = 5;
 const STANDBY = servicesNamed("standby-", 60);
-/** One run in 17 has a lower priority, and some writes begin before the daemon has resolved the change. */
+/**
+ * The number of other writes that may start before the failover's last write. It is not zero, because one reconcile in 17 is reserved for
+ * lower priorities, and because some writes start before the daemon has resolved the failure.
+ */
 const FEW_WRITES = 10;
 
 async function churn(cluster: BusyCluster, forMs: number): Promise<void> {
@@ -42,7 +45,7 @@ test("a failover does not wait behind ordinary changes that the resolver cannot 
 
 interface Failure {
   prepare(cluster: BusyCluster): void;
-  /** Must lose west too. */
+  /** Starts the failure. Every implementation must also call `cluster.loseWest()`. */
   begin(cluster: BusyCluster): Promise<void>;
 }
 
@@ -69,8 +72,8 @@ const FAILURES: Readonly<Record<string, Failure>> = {
 };
 
 /**
- * @param standbys other services, which west exports although it gets none of their traffic
- * @returns the time until the last write of a slice of {@link MOVING} begins
+ * Returns the time from the failure until the daemon starts its last write to an EndpointSlice of the {@link MOVING} services.
+ * @param standbys additional services, for which west is only a standby and gets no traffic
  */
 async function measureFailoverMs(failure: Failure, standbys: readonly ServiceName[]): Promise<number> {
   await using cluster = new BusyCluster();

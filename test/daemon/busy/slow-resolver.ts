@@ -5,8 +5,9 @@ import type { SimulatedDaemon } from "../../sim/failover/daemon.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
 
 /**
- * Makes the resolver of a daemon need `costMs` of virtual time for each service, as if the daemon lacked CPU time. Until the result is
- * disposed, use `clock.advance`: waiting for the resolver would never end, because the resolver waits for the clock.
+ * Makes a daemon's resolver take `costMs` of virtual time per service, as if the daemon were short of CPU.
+ * Until the returned object is disposed, call `clock.advance` instead of waiting for the resolver. The resolver itself waits for the
+ * virtual clock, so waiting for it would never end.
  */
 export function slowDownResolver(daemon: SimulatedDaemon, clock: VirtualClock, costMs: number): Disposable {
   const { memory } = daemon.pipeline.resolver;

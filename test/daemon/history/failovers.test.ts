@@ -411,7 +411,7 @@ test("a port that only the own pods have does not hide the failover of an attach
   );
 });
 
-/** Service shop/cart has own pods, and is attached to its import, whose policy prefers west. */
+/** Starts a cluster in which Service shop/cart has local pods and is attached to its import. The import's policy prefers west. */
 async function withAttachedStandby(): Promise<RecordingCluster> {
   const east = new RecordingCluster();
   east.cluster.setRules(CART, { ...ONLY_WEST, after: "rest" });
@@ -421,7 +421,7 @@ async function withAttachedStandby(): Promise<RecordingCluster> {
   return east;
 }
 
-/** The Events `TrafficMoved` of the attached Service. */
+/** Returns the `TrafficMoved` Events of the attached Service. */
 function listServiceEvents({ api }: RecordingCluster): readonly string[] {
   return api
     .keys("events")

@@ -1,4 +1,4 @@
-/** Entries are grouped and compared by their facts. Numbers of pods and times in their messages do not count. */
+/** Tests that history entries are grouped and compared by their facts, ignoring the pod counts and times in their messages. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseServiceName } from "../../../src/model/names.ts";
@@ -17,7 +17,7 @@ async function linesWith(east: RecordingCluster, text: string): Promise<readonly
   return (await east.lines()).filter((line) => line.includes(text));
 }
 
-/** West exports one service for each of the numbers of pods. */
+/** Makes west export one service for each element of `counts`, with that number of pods. */
 function setPods(east: RecordingCluster, counts: readonly number[], ready: boolean): void {
   const others = counts.map((count, at) =>
     makeState(
@@ -31,7 +31,7 @@ function setPods(east: RecordingCluster, counts: readonly number[], ready: boole
   east.setWest({ others });
 }
 
-/** West exports five services, of which the first ones have these drains. */
+/** Makes west export five services. The n-th service gets the n-th element of `drains`, if there is one. */
 function setDrains(east: RecordingCluster, drains: readonly Drain[]): void {
   const others = Array.from({ length: 5 }, (_, at) =>
     makeState(WEST, { service: serviceAt(at), ...(drains[at] && { drain: drains[at] }) }, [

@@ -9,7 +9,7 @@ import { Fixture } from "./resolver-fixture.ts";
 
 const ORDERS = parseServiceName("shop/orders");
 
-/** East and west export shop/cart. */
+/** Returns a fixture in which east and west both export shop/cart. */
 async function start(): Promise<Fixture> {
   const fixture = new Fixture();
   await fixture.members("connected", 0);
@@ -17,7 +17,7 @@ async function start(): Promise<Fixture> {
   return fixture;
 }
 
-/** Enqueues a change of shop/orders, and then changes the state of west. @returns the services in the order of their results */
+/** Enqueues shop/orders, and then changes the peer state of west. Returns the services in the order in which they were resolved. */
 async function resolveAfterOrders(fixture: Fixture, west: PeerState): Promise<readonly ServiceName[]> {
   fixture.batches.length = 0;
   fixture.states.set(ORDERS, [makeState(EAST, { service: ORDERS })]);

@@ -7,16 +7,20 @@ import { LinkerdModel } from "./judge/linkerd.ts";
 
 export const LINKERD_CRD = { metadata: { name: "serviceprofiles.linkerd.io" } };
 const NAMESPACE = "shop";
-/** The search for the ordinal of a new Pod begins below this number, so that names return with other addresses, as in a StatefulSet. */
+/**
+ * A new Pod is named `<app>-<ordinal>`, with the first free ordinal. The search starts at 0, 1 or 2 in turn, so a name is often reused with
+ * a different address, as in a StatefulSet.
+ */
 const ORDINAL_OFFSETS = 3;
 const FIRST_UNIQUE_ORDINAL = 1_000;
 
-/** Linkerd in a simulated cluster: the Pods that it looks up, and a running client of each Service. */
+/** Simulates Linkerd in a cluster. It tracks which Pods exist, and which backends a running client of each Service has. */
 export class LinkerdMesh {
   readonly model = new LinkerdModel((pod) => this.#pods.has(pod));
   /**
-   * Whether new Pods get the names of former ones. Must be false while the daemon's writes can lag behind a whole replacement of a
-   * Pod. That is a stated limit: if the derived Service then gets its selector, Linkerd keeps the old address of the Pod.
+   * Whether new Pods reuse the names of deleted Pods. Set this to false while the daemon can lag so far that it misses the whole
+   * replacement of a Pod. Otherwise the test hits a known limit (src/kubernetes/README.md): if the derived Service gets its selector during
+   * that lag, Linkerd keeps the Pod's old address.
    */
   reusesNames = true;
   readonly #api: MemoryApi;
@@ -33,7 +37,7 @@ export class LinkerdMesh {
     void this.#follow(text(resourceVersion), signal);
   }
 
-  /** Deletes the Pods of an app whose addresses are not listed, and creates one for each new address. */
+  /** Gives an app exactly one Pod for each of `addresses`, by deleting and creating Pods. */
   setPods(app: string, addresses: readonly string[]): void {
     const names = this.#names.getOrInsert(app, new Map());
     for (const [address, name] of names) {
@@ -53,7 +57,10 @@ export class LinkerdMesh {
     };
   }
 
-  /** Checks the TCP ports of all Services that have a ClusterIP. Call it when the daemon has written everything. */
+  /**
+   * Asserts that Linkerd's clients have exactly the ready endpoints, for each TCP port of each Service that is not headless. Call it only
+   * after the daemon has finished writing.
+   */
   check(): void {
     for (const key of this.#api.keys("services")) {
       const { metadata, spec } = this.#api.get("services", key)!;
@@ -81,7 +88,7 @@ export class LinkerdMesh {
     return `${app}-${ordinal}`;
   }
 
-  /** Watches the slices. After an outage of the API server, the watch continues with the events that it has missed. */
+  /** Passes EndpointSlice events to the model. After an API server outage, the watch resumes without losing events. */
   async #follow(firstVersion: string, signal: AbortSignal): Promise<void> {
     const path = "/apis/discovery.k8s.io/v1/endpointslices";
     let resourceVersion = firstVersion;
@@ -89,7 +96,8 @@ export class LinkerdMesh {
       const slice = fields(fields(event).object);
       resourceVersion = text(fields(slice.metadata).resourceVersion);
       if (fields(event).type !== "DELETED") this.model.put(slice);
-      // A stated limit: the daemon may not empty a slice of Kubernetes before it deletes that slice.
+      // Exempt the slices that Causeway does not manage, because the daemon is not allowed to empty them before it deletes them. This is a
+      // known limit (src/kubernetes/README.md).
       else this.model.delete(slice, labelsOf(slice)[SLICE_MANAGED_BY_LABEL] !== SLICE_MANAGED_BY);
     };
     while (!signal.aborted) {

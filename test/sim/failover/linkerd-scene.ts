@@ -7,7 +7,10 @@ import { CART, Scene, SETTLE_MS } from "./scene.ts";
 export const LOCAL_PODS = ["10.1.0.1", "10.1.0.2", "10.1.0.3"];
 export const WEST_POD = "10.2.0.1";
 
-/** East and west export `cart` without a policy. The Service `basket` has no selector, and is attached to the import. */
+/**
+ * A scene in which east and west export `cart` without a policy. The Service `basket` has no selector, and is attached to the import of
+ * `cart`.
+ */
 export class LinkerdScene extends Scene {
   constructor(dataPlane: SimulatedPlane = "linkerd") {
     super("linkerd", [{ ...HTTP, targetPort: 8080 }], { dataPlane });
@@ -34,7 +37,7 @@ export class LinkerdScene extends Scene {
     return this.passTime(SETTLE_MS);
   }
 
-  /** The pod at the n-th address runs on the node `node-<n>`. */
+  /** Sets the local pods of `cart`. The pod at index n runs on the node `node-<n>`. */
   setPods(addresses: readonly string[]): void {
     this.setOwnPods(
       CART,
@@ -42,11 +45,11 @@ export class LinkerdScene extends Scene {
     );
   }
 
-  /** Gives the addresses of {@link LOCAL_PODS} to pods with new names. */
+  /** Replaces the pods at {@link LOCAL_PODS} with pods that have the same addresses but different names. */
   replacePodsInPlace(): void {
     const others = ["10.1.9.1", "10.1.9.2", "10.1.9.3"];
     this.setPods(others);
-    // The names of the former pods are now taken.
+    // The temporary pods have taken the old names, so the pods that are added now get new names.
     this.setPods([...others, ...LOCAL_PODS]);
     this.setPods(LOCAL_PODS);
   }
@@ -57,7 +60,7 @@ export class LinkerdScene extends Scene {
     return backends.filter((each) => each.includes(".")).map((each) => each.split(":")[0]!);
   }
 
-  /** The `targetRef` of each endpoint that has one in the slices of a Service, by address. */
+  /** Returns the `targetRef`s in the EndpointSlices of a Service, by endpoint address. */
   referencesIn(service = this.derived): Readonly<Record<string, unknown>> {
     const { api } = this.cluster;
     const endpoints = api

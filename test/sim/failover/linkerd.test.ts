@@ -14,7 +14,7 @@ const ALL_PODS = [...LOCAL_PODS, WEST_POD];
 /** All holds and failbacks end within this time. */
 const RECOVERY_MS = 1_000 * SECOND_MS;
 
-/** The references that Kubernetes writes for the exported Service. */
+/** Returns the `targetRef`s in the EndpointSlices that Kubernetes writes for the exported Service. */
 function referencesOfKubernetes(scene: LinkerdScene): Readonly<Record<string, unknown>> {
   const references = scene.referencesIn("cart");
   assert.notDeepEqual(references, {});
@@ -118,7 +118,8 @@ test("Kubernetes takes over the local pods only after the daemon's slice names t
   await using scene = new LinkerdScene();
   await scene.begin();
   await scene.stop();
-  // Kubernetes lists new pods for a selector while the daemon's slice still has the old ones, at the same addresses.
+  // Replace the pods and give the derived Service a selector while the daemon is stopped. The slice of Kubernetes then lists the new pods,
+  // while the daemon's slice still lists the old pods at the same addresses.
   scene.replacePodsInPlace();
   scene.cluster.setRules(CART, DEFAULT_RULES);
   scene.cluster.api.edit("services", `shop/${scene.derived}`, (service) => {
@@ -173,7 +174,8 @@ test("ambient mode removes the references, and Linkerd's client keeps the local 
   await scene.settle();
   assert.deepEqual([scene.referencesIn(), scene.referencesIn("basket")], [{}, {}]);
   assert.deepEqual(scene.reachedByLinkerd(), ALL_PODS);
-  // The writes in between hide the ready endpoints. Some controllers expect a namespace in the reference of such an endpoint.
+  // During the change, the daemon briefly hides each ready endpoint by referring to a Pod that does not exist. That `targetRef` must have a
+  // namespace, because some controllers expect one.
   const references = api.writes
     .slice(before)
     .flatMap(({ body }) => items(body.endpoints).flatMap((each) => fields(each).targetRef ?? []));

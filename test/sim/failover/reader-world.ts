@@ -17,10 +17,10 @@ const POD_PORTS = [
   { ...HTTP, targetPort: 8080 },
   { ...DNS_PORT, targetPort: 53 },
 ];
-/** The short pauses end between two writes of one change. */
+/** The pauses after a change. The short ones let the next change arrive while the daemon is still writing the previous one. */
 const PAUSES_MS = [15, 50, 150, 400, 1_200, 4_000, 12_000];
 const WATCH_LAGS_MS = [0, 0, 200, 1_500];
-/** All refused writes are repeated within this time. */
+/** The daemon retries all refused writes within this time. */
 const RECOVERY_MS = 70 * SECOND_MS;
 
 /** A scene in which west has the oldest export of `cart`, so that it can promote itself. */
@@ -48,19 +48,20 @@ class PromotionScene extends Scene {
 }
 
 /**
- * Judges the readers of EndpointSlices that are stricter than kube-proxy: Linkerd, and a proxy in panic mode. Changes, restarts and
- * changes of the leader interrupt the daemon's writes. Each step then ends all faults of the API server and the network, and judges.
+ * Tests the daemon's EndpointSlices with two consumers that are stricter than kube-proxy: Linkerd, and Envoy in panic mode. Each step
+ * interrupts the daemon's writes with changes, restarts and leader changes. It then repairs the API server and the network, and checks
+ * which endpoints these consumers use.
  */
 export class ReaderWorld implements AsyncDisposable {
   readonly #random: Random;
   readonly #scene: PromotionScene;
   readonly #api: SlowApi;
   readonly #changes: RandomChanges;
-  /** The number of steps until the upgrade. Zero if today's daemon runs. */
+  /** The number of steps that remain until the upgrade. It is zero while the current version runs. */
   #stepsOfRelease = 0;
   readonly #startToday: Scene["startDaemon"];
 
-  /** @param startRelease starts the daemon of a release, which then runs until an upgrade in one of the first steps */
+  /** @param startRelease starts a released version of the daemon, which is upgraded to the current version after one or two steps */
   constructor(seed: string, startRelease?: Scene["startDaemon"]) {
     this.#random = seededRandom(seed);
     const scene = new PromotionScene(seed, POD_PORTS, { dataPlane: "linkerd" });
@@ -123,8 +124,8 @@ export class ReaderWorld implements AsyncDisposable {
   }
 
   /**
-   * Restarts the daemon, or passes the Lease to a replica that has run beside the leader.
-   * @param onStopped called when the former daemon can write no more
+   * Restarts the daemon, or starts a follower and then makes it the leader.
+   * @param onStopped called once the old daemon can no longer write
    */
   async #replaceDaemon(onStopped = (): void => {}): Promise<void> {
     const scene = this.#scene;
@@ -164,7 +165,7 @@ export class ReaderWorld implements AsyncDisposable {
     return `the maintenance of east ${isDrained ? "ends" : "begins"}`;
   }
 
-  /** The default rules give the derived Service a selector. */
+  /** Creates or deletes a policy with the default rules. With these rules, the derived Service gets a selector. */
   #togglePolicy(): string {
     const hasPolicy = this.#scene.rules === DEFAULT_RULES;
     this.#scene.setRules(hasPolicy ? undefined : DEFAULT_RULES);
@@ -176,7 +177,7 @@ export class ReaderWorld implements AsyncDisposable {
     return this.#scene.isPromoted ? "west is promoted" : "the promotion is cleared";
   }
 
-  /** The new pods may get the names and the addresses of the old ones. */
+  /** Replaces all local pods. The new pods may reuse the names and the addresses of the old ones. */
   #replacePods(): string {
     const first = between(this.#random, 1, 3);
     const addresses = Array.from({ length: between(this.#random, 1, 3) }, (_, at) => `10.1.0.${first + at}`);

@@ -74,7 +74,7 @@ export class Scene implements AsyncDisposable {
   readonly hasZtunnel: boolean;
   /** The client that the next daemon gets. */
   client: KubeClient;
-  /** Starts the next daemon. */
+  /** The function that starts a daemon. Tests replace it to run a released version. */
   startDaemon: typeof SimulatedDaemon.start = (options, prepare) => SimulatedDaemon.start(options, prepare);
   /** Description of each step, for error messages. */
   readonly steps: string[] = [];
@@ -106,7 +106,7 @@ export class Scene implements AsyncDisposable {
   readonly #outdated = new Set<ClusterId>();
   /** By service and cluster. */
   readonly #mostPods = new Map<string, number>();
-  /** By service and cluster. */
+  /** The results of {@link commonPortsOf}, by service and cluster. */
   readonly #commonPorts = new Map<string, Set<string>>();
   readonly #hasIstio: boolean;
   #outputs: OutputReader | undefined;
@@ -168,7 +168,7 @@ export class Scene implements AsyncDisposable {
     return this.#mostPods.get(`${service} ${cluster}`) ?? 0;
   }
 
-  /** The names of the ports that all pods of a cluster have had at some time. */
+  /** Returns the name of each port that, at some time, all pods of the service in that cluster had. */
   commonPortsOf(service: ServiceName, cluster: ClusterId): ReadonlySet<string> {
     return this.#commonPorts.get(`${service} ${cluster}`) ?? new Set();
   }
@@ -292,7 +292,8 @@ export class Scene implements AsyncDisposable {
 
   /**
    * @param onRestored called when the daemon has restored its state, before it receives anything from other clusters
-   * @param isLeader false starts a follower. The caller must later stop the leader, which receives no more changes of other clusters
+   * @param isLeader if false, the daemon starts as a follower. The caller must later stop the old leader, because that leader no longer
+   * receives changes from other clusters
    */
   async start(onRestored: (daemon: SimulatedDaemon) => void = () => {}, isLeader = true): Promise<void> {
     // A new process has no results of checks. A cluster that failed them therefore recovers now, and its hold begins.

@@ -20,7 +20,7 @@ export interface Difference {
   readonly subject: string;
   /** What the two versions do. */
   readonly detail: string;
-  /** See `ClientFacts.describe`. For writes, it is the result of {@link findImprovement}. */
+  /** See `ClientFacts.describe`. If the difference is in the number of writes, this is the result of {@link findImprovement}. */
   readonly situation: string;
   readonly atMs: number;
 }

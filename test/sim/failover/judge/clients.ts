@@ -49,7 +49,7 @@ export interface Client {
   readonly reserve?: readonly string[];
   /** Addresses on which its UDP flows stay. */
   readonly kept?: readonly string[];
-  /** Addresses that a proxy in Envoy's panic mode uses once no endpoint is ready: all that have the port, whatever their conditions. */
+  /** Addresses that Envoy uses in panic mode, when no endpoint is ready: every endpoint with the port, regardless of its conditions. */
   readonly inPanic?: readonly string[];
   readonly attached?: Attached;
 }

@@ -1,6 +1,6 @@
 import { DATA_PLANES, type DataPlane } from "../../../../src/model/data-plane.ts";
 
-/** With ztunnel or Linkerd, kube-proxy serves the clients outside the mesh. The models of the meshes are ztunnel.ts and linkerd.ts. */
+/** ztunnel and Linkerd serve only the clients in their mesh, and kube-proxy serves the others. See ztunnel.ts and linkerd.ts. */
 export const SIMULATED_PLANES = [...DATA_PLANES, "ztunnel", "linkerd"] as const;
 export type SimulatedPlane = (typeof SIMULATED_PLANES)[number];
 

@@ -2,9 +2,9 @@ import { fields, items, type JsonObject, text } from "../../../../src/text/json.
 
 /** What Linkerd knows about one port of a Service. A backend is `<address>:<port>`. */
 interface Stream {
-  /** The backends of the destination controller, by the id of their endpoint. */
+  /** The backends that the destination controller knows, by endpoint id. */
   entries: ReadonlyMap<string, string>;
-  /** The backends of a client whose proxy has been connected since the stream began. */
+  /** The backends that a client's proxy knows, if it has been connected since the stream began. */
   readonly proxy: Set<string>;
 }
 
@@ -15,22 +15,22 @@ interface Entry {
 }
 
 /**
- * Models how Linkerd's destination controller reads EndpointSlices, and what it sends to a proxy. It follows `port_publisher.go` and
- * `diffAddresses` in controller/api/destination/watcher of linkerd2, edge-26.8.3. It has no filters for zones, nodes or IP families.
+ * Models how Linkerd's destination controller reads EndpointSlices, and what it sends to a proxy. The model follows `port_publisher.go` and
+ * `diffAddresses` in controller/api/destination/watcher of linkerd2, edge-26.8.3, but omits the filters for zones, nodes and IP families.
  */
 export class LinkerdModel {
   readonly #hasPod: (name: string) => boolean;
-  /** By the name of the slice. */
+  /** The current EndpointSlices, by name. */
   readonly #slices = new Map<string, JsonObject>();
-  /** By the names of the Service and of its port. */
+  /** The key is `<Service name> <port name>`. */
   readonly #streams = new Map<string, Stream>();
 
-  /** @param hasPod whether a Pod exists now */
+  /** @param hasPod returns whether the Pod `<namespace>/<name>` currently exists */
   constructor(hasPod: (name: string) => boolean) {
     this.#hasPod = hasPod;
   }
 
-  /** The backends of a running client, sorted. */
+  /** Returns the sorted backends that the proxy of a running client has for a Service port. */
   backendsOf(service: string, port: string): readonly string[] {
     return [...(this.#streams.get(`${service} ${port}`)?.proxy ?? [])].sort();
   }
@@ -41,7 +41,7 @@ export class LinkerdModel {
     return [...new Set(entries.map(({ backend }) => backend))].sort();
   }
 
-  /** Processes a created or updated slice. The controller does not count how many slices have an id. */
+  /** Processes a created or updated slice. As in Linkerd, an id that leaves this slice is removed even if another slice still has it. */
   put(slice: JsonObject): void {
     const before = this.#slices.get(nameOf(slice)) ?? {};
     this.#slices.set(nameOf(slice), slice);
@@ -50,8 +50,8 @@ export class LinkerdModel {
   }
 
   /**
-   * Processes a deleted slice. The controller keeps the entries whose Pods no longer exist.
-   * @param isExempt whether to remove those entries too
+   * Processes a deleted slice. As in Linkerd, an endpoint is not removed if its Pod no longer exists.
+   * @param isExempt if true, such endpoints are removed too
    */
   delete(slice: JsonObject, isExempt = false): void {
     this.#slices.delete(nameOf(slice));
@@ -61,7 +61,7 @@ export class LinkerdModel {
     }
   }
 
-  /** Starts each stream again whose proxy differs from the controller, as a restart of the controller would. */
+  /** Rebuilds each stream in which the proxy and the controller have different backends, as a restart of the controller would. */
   restartBrokenStreams(): void {
     for (const [key, { entries, proxy }] of this.#streams) {
       if (proxy.symmetricDifference(new Set(entries.values())).size === 0) continue;
@@ -70,7 +70,10 @@ export class LinkerdModel {
     }
   }
 
-  /** The proxy receives only new ids and removed ids. It adds first, and then removes by backend, even if another id has that backend. */
+  /**
+   * Updates the controller's entries, and sends the added and removed ids to the proxy. The proxy applies removals last, and by backend
+   * instead of by id, so it can lose a backend that another id still uses.
+   */
   #publish(key: string, removed: readonly Entry[], added: readonly Entry[]): void {
     const stream = this.#streams.getOrInsert(key, { entries: new Map(), proxy: new Set() });
     const next = new Map(stream.entries);
@@ -100,7 +103,7 @@ function streamsOf({ metadata, ports }: JsonObject): readonly string[] {
   return items(ports).map((port) => `${service} ${text(fields(port).name)}`);
 }
 
-/** Only ready endpoints count, so Linkerd has no reserve. */
+/** Returns only the ready endpoints. Linkerd ignores all others, so it cannot fall back to reserve endpoints. */
 function entriesIn(slice: JsonObject, key: string): readonly Entry[] {
   const { port } = fields(items(slice.ports)[streamsOf(slice).indexOf(key)]);
   if (port === undefined) return [];

@@ -81,7 +81,8 @@ function findWrongProblem(cases: readonly Case[], { problems }: Outputs, object:
   // If only clusters out of reach have such pods, both severities are right.
   const expected = allowed.some(({ of }) => hasPods(of)) ? "warning" : !truth.exports.some(hasPods) && "info";
   const isUnknown = truth.exports.some((of) => !isReached(truth, of));
-  // Pods without the port may have replaced those with it, which deserves a warning. A restarted daemon does not know that.
+  // If pods without the port have replaced pods with it, the daemon warns. A restarted daemon has not seen the replacement and reports only
+  // info, so accept both severities.
   const mayBeReplaced = truth.exports.some(
     (of) => of.pods.length > 0 && of.commonPorts?.has(client.port.name),
   );

@@ -65,7 +65,7 @@ export interface Export extends Place {
   readonly mostPods?: number;
   /** The least size that the daemon must remember for it, after it has lost all traffic. It must be alone in its tier. */
   readonly rememberedPods?: number;
-  /** The names of the ports that all its pods have had at some time. */
+  /** The name of each port that, at some time, all pods of this export had. */
   readonly commonPorts?: ReadonlySet<string>;
   /** Since when its daemon is silent, ms. */
   readonly silentSinceMs?: number | undefined;

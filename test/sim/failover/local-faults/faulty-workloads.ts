@@ -3,7 +3,7 @@ import type { HostPort } from "../../../../src/model/network/host-port.ts";
 import { nodeOf } from "../../../health/path-network.ts";
 import { listReady, POD_PORT, type Pod, type Workload, Workloads } from "../harmless/workloads.ts";
 
-/** A sidecar listens at this port, even if the pod's program does not. */
+/** A sidecar listens on this port, so it stays open when the pod's main program stops listening. */
 export const METRICS_PORT = 9090;
 
 /** Local pods that can fail while Kubernetes reports them as ready. No NetworkPolicy selects them. */

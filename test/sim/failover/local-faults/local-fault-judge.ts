@@ -10,13 +10,13 @@ import type { Replicas } from "../harmless/replicas.ts";
 import { listReady, type Pod, type Workload } from "../harmless/workloads.ts";
 import type { FaultyWorkloads } from "./faulty-workloads.ts";
 
-/** The time in which the manual promises that a failure is found. */
+/** The manual promises that the daemon detects a failure within this time. */
 export const FOUND_MS = 10_000;
-/** The daemon has tried the repaired pods again, and their hold has ended, even if each step has doubled it. */
+/** Repaired pods must get traffic again within this time. It covers the next probe and the hold, even if every step doubled the hold. */
 export const RETURN_MS = 100_000;
-/** After all pods of a service were silent, the responses of that service are no evidence against a node for this time. */
+/** After all pods of a service were down, the daemon does not use that service as evidence against a node for this long. */
 const DISTRUSTED_MS = 10_000;
-/** The daemon has listed a pod that has become ready. */
+/** The daemon adds a pod to its EndpointSlices within this time after the pod becomes ready. */
 const LISTED_MS = 2_000;
 const TODAY = await loadVersion();
 
@@ -27,28 +27,34 @@ interface JudgeOptions {
   readonly replicas: Replicas;
 }
 
-/** Checks what the clients of east reach, and what `status` reports, while local pods have failed. */
+/** Checks which pods the clients in east reach, and what `status` reports, during a failure of local pods. */
 export class LocalFaultJudge {
   readonly #clock: Clock;
   readonly #cluster: FailoverCluster;
   readonly #workloads: FaultyWorkloads;
   readonly #replicas: Replicas;
-  /** Since when each rule has been broken without a break. The key names the rule and the pod. */
+  /** The time at which each current violation of a rule began. The key names the rule and the pod. */
   #brokenSinceMs = new Map<string, number>();
-  /** When the daemon last reached no working pod of each service. Traffic may then wait with the standbys for the end of a hold. */
+  /**
+   * The last time at which the daemon could reach no working pod of each service. After that time, traffic may stay on the standby clusters
+   * until the hold ends.
+   */
   readonly #hiddenMs = new Map<Workload, number>();
-  /** When each service last had no working pod. */
+  /** The last time at which each service had no working pod. */
   readonly #downMs = new Map<Workload, number>();
   /** The pods that have failed at any time. */
   readonly #everFailed = new Set<Pod>();
-  /** The pods whose failure the daemon can know: they have responded to it, or were left out when it started. */
+  /** The pods whose failure the daemon can detect, because they responded to it earlier or were already left out when it started. */
   #known = new Set<Pod>();
   /** The pods that were ready before the fault began, and have been ready ever since. */
   #witnesses = new Set<Pod>();
-  /** Whether traffic has left the broken node, and the daemon has had no stated reason to forget that. */
+  /** True once the daemon has taken traffic off the broken node. It is reset when no pod of `#known` remains on that node. */
   #isNodeBlamed = false;
   #hasRestarted = false;
-  /** False once a daemon has started while no refusal was stored. It may never see the programs listen. */
+  /**
+   * False once a daemon has started without a stored finding about refused connections. That daemon may never see the stopped programs
+   * accept a connection, so it need not report their refusals as critical.
+   */
   #areRefusalsKnown = true;
 
   constructor({ clock, cluster, workloads, replicas }: JudgeOptions) {
@@ -58,7 +64,7 @@ export class LocalFaultJudge {
     this.#replicas = replicas;
   }
 
-  /** A new process knows only the stored findings. */
+  /** Must be called when a daemon starts. It resets the evidence, because a new process knows only the stored findings. */
   daemonStarts(): void {
     this.#known = new Set(this.#listBlamed());
     this.#hasRestarted = true;
@@ -107,7 +113,7 @@ export class LocalFaultJudge {
     const ready = new Set(workloads.all.flatMap(listReady));
     for (const pod of ready) if (workloads.hasFailed(pod)) this.#everFailed.add(pod);
     const isBeforeFault = this.#everFailed.size === 0;
-    // The daemon forgets a pod's responses while the pod is unready.
+    // The daemon forgets a pod's responses when the pod becomes unready, so remove unready pods from both sets.
     this.#known = isBeforeFault ? ready : this.#known.intersection(ready);
     this.#witnesses = isBeforeFault ? ready : this.#witnesses.intersection(ready);
     const isOnNode = (pod: Pod) => pod.node === workloads.brokenNode;
@@ -117,7 +123,7 @@ export class LocalFaultJudge {
 
   #listBrokenRules(workload: Workload): readonly string[] {
     const failed = listReady(workload).filter((pod) => this.#workloads.hasFailed(pod));
-    // A leader that is cut off sees no failure, and its own problem explains that.
+    // Require nothing while the leader is cut off from the pods: it cannot detect their failures, and reports its own problem instead.
     if (failed.length === 0 || this.#isLeaderCutOff) return [];
     const reached = this.#cluster.reached(workload.service, HTTP.name);
     return failed.flatMap((pod) => {
@@ -135,13 +141,14 @@ export class LocalFaultJudge {
     if (this.#workloads.stopped.has(pod)) return working.length > 0;
     if (!this.#workloads.doMostNodesWork || !this.#known.has(pod)) return false;
     if (this.#elapsedMs(this.#downMs, workload) < DISTRUSTED_MS) return false;
-    // A new process has never reached the node's closed port. It cannot rule out an overload, so it leaves out only half of the pods.
+    // A restarted daemon has never had a response from the node's closed port, so it cannot distinguish a broken node from overloaded pods.
+    // It therefore leaves out at most half of the pods.
     const isAtLimit = 2 * this.#listLeftOut(workload).length >= listReady(workload).length;
     if (this.#hasRestarted && isAtLimit) return false;
     return this.#isNodeBlamed || working.some((each) => this.#witnesses.has(each));
   }
 
-  /** Causeway cannot leave out the local pods of an attached Service. */
+  /** Whether `status` must report the pod's refusals as critical, because Causeway cannot leave out an attached Service's own pods. */
   #mustBeCritical({ service }: Workload, pod: Pod): boolean {
     const { annotations } = fields(this.#cluster.api.get("services", service)?.metadata);
     return (
@@ -169,7 +176,10 @@ export class LocalFaultJudge {
     return this.#workloads.all.flatMap(listReady).some((pod) => this.#replicas.isHidden(pod));
   }
 
-  /** The pods that are left out while `status` reports failed endpoints. Without that report, only a hold keeps them out. */
+  /**
+   * Returns the pods that are left out because the daemon considers them failed. If `status` reports no failed endpoints, the result is
+   * empty, because pods are then left out only by a hold.
+   */
   #listBlamed(): readonly Pod[] {
     if (!this.#listProblems().some(({ code }) => code === "EndpointsUnreachable")) return [];
     return this.#workloads.all.flatMap((workload) => this.#listLeftOut(workload));

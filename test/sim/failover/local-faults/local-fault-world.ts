@@ -23,8 +23,9 @@ const PORTS: readonly PodPort[] = [
 ];
 
 /**
- * A node of east loses its pod network, or programs stop listening. Each step is then something that happens on an ordinary day, and the
- * fault is repaired only at the end. Nothing in the script depends on what the daemon does.
+ * Simulates one lasting fault in east: a node loses its pod network, or the programs in some pods stop listening. Each step then adds a
+ * routine event, such as a rollout or a daemon restart, and the fault is repaired only at the end. The steps never depend on what the
+ * daemon does.
  */
 export class LocalFaultWorld implements AsyncDisposable {
   readonly steps: string[] = [];
@@ -35,13 +36,16 @@ export class LocalFaultWorld implements AsyncDisposable {
   readonly #workloads: FaultyWorkloads;
   readonly #replicas: Replicas;
   readonly #judge: LocalFaultJudge | undefined;
-  /** When the node broke, if the daemon lacked the evidence to blame it then. */
+  /**
+   * The time at which the node broke. It is set only if the daemon could not prove the fault at that time, because too few nodes worked or
+   * no affected service had a working pod.
+   */
   #unprovenFaultMs: number | undefined;
 
   constructor(seed: string, { isJudged = true } = {}) {
     const [random, clock, cluster] = [seededRandom(seed), this.#clock, this.#cluster];
     const workloads = new FaultyWorkloads(clock, random);
-    // East has the older export.
+    // Date the export of west one tick ahead, so that the export of east is the older one.
     const record = { service: CART, ports: [HTTP], exportedAtMs: clock.wall() + TICK_MS };
     const standbys = [makeState(WEST, record, ["10.2.1.1", "10.2.2.1"].map(podAt))];
     const replicas = new Replicas({
@@ -136,7 +140,7 @@ export class LocalFaultWorld implements AsyncDisposable {
     this.#note(`${service}${ports.length > 1 ? ", with a metrics port" : ""}: ${added.join(", ")}`);
   }
 
-  // The following methods are the steps.
+  // `step` picks one of the following methods at random.
 
   async #loseReadiness(pods: readonly Pod[]): Promise<void> {
     const forMs = between(this.#random, 2, 12) * TICK_MS;
@@ -199,7 +203,7 @@ export class LocalFaultWorld implements AsyncDisposable {
     );
   }
 
-  /** A pod also becomes ready on the broken node, because the kubelet probes it from there. */
+  /** Adds a ready pod on a random node. It is ready even on the broken node, because the kubelet's probes do not leave the node. */
   #addPod(workload: Workload): Pod {
     const pod = this.#workloads.startPod(workload, pick(this.#random, this.#nodes), false);
     this.#workloads.setReady(workload, pod);

@@ -1,4 +1,4 @@
-/** What `status` reports about local pods that refuse at one port, and accept at another. */
+/** Tests what `status` reports about local pods that refuse connections on one port but accept them on another. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
@@ -18,7 +18,7 @@ const ATTACHED = { [ATTACH_ANNOTATION]: "cart" };
 const ELECTED_PORT = 2888;
 const isFollowerPort = ({ host, port }: HostPort): boolean => port === ELECTED_PORT && host !== "10.1.1.1";
 
-/** Three pods, of which only the first listens at the second port. */
+/** Starts a scene with three pods, of which only the first listens on `ELECTED_PORT`. */
 async function startEnsemble(
   isHeadless: boolean,
   annotations: JsonObject,
@@ -110,7 +110,7 @@ test("refusals of an attached Service are critical if the pod's other port has n
   assert.ok((await scene.listProblems()).includes(`critical FailedEndpointsInUse Service ${CART}`));
 });
 
-/** Lets only these pods listen at the second port. */
+/** Makes all pods except the given ones refuse connections on `ELECTED_PORT`. */
 function listenAt({ network }: OwnScene, ...pods: readonly Endpoint[]): void {
   network.faults.clear();
   network.fail((address) => address.port === ELECTED_PORT && !among(pods)(address), "refused");

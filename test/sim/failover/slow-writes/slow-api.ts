@@ -55,7 +55,7 @@ export class SlowApi {
     const response = this.#clock
       .sleep(afterMs)
       .then(() => (result === "fails" || result === "lost" ? refusal : client.request(request)));
-    response.catch(() => {}); // A caller that has got a timeout never receives the error of an outage.
+    response.catch(() => {}); // Prevent an unhandled rejection: after a timeout, nothing awaits `response`.
     await this.#clock.sleep(result === "late" ? afterMs / 3 : afterMs, request.signal);
     return result === "late" || result === "lost" || request.signal?.aborted
       ? status(504, "Timeout", "request timed out")
