@@ -1,6 +1,7 @@
 /** Which failures of local pods move traffic, and which of them the check misses. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseServiceName } from "../../../../src/model/names.ts";
 import type { HostPort } from "../../../../src/model/network/host-port.ts";
 import { addressesOf, among } from "../../../health/world.ts";
 import { CART, makeEndpoint } from "../../../resolve/builders.ts";
@@ -203,3 +204,21 @@ test("local VMs keep their traffic if a firewall blocks the daemon from all of t
     await scene.run(20_000, expectBoth);
   }
 });
+
+for (const afterMs of [300, 700, 1_200, 2_000])
+  test(`traffic leaves a node that breaks ${afterMs} ms after an outage of the leader's node`, async () => {
+    const others = Array.from({ length: 9 }, (_, at) => podsOn(10 + at, 1, 2, 3, 4, 5));
+    await using scene = await startScene({
+      cart: podsOn(1, 2),
+      prepare: (prepared) => {
+        for (const [at, pods] of others.entries()) prepared.export(parseServiceName(`mail/s${at}`), pods, []);
+      },
+      ageMs: 13_000,
+    });
+    const repair = scene.network.fail(isLocal);
+    await scene.run(8_000);
+    repair();
+    await scene.run(afterMs);
+    scene.network.fail(onNodes(2));
+    await expectLeft(scene, "10.1.2.1");
+  });
