@@ -16,6 +16,8 @@ import { FOUND_MS, LocalFaultJudge, RETURN_MS } from "./local-fault-judge.ts";
 
 export const LOCAL_FAULT_STEPS = 4;
 const TICK_MS = 1_000;
+/** After all working pods of a service were unready, a broken node can have its traffic back for this long. */
+const BLAMED_AGAIN_MS = 15_000;
 const SERVICES = [CART, ...["blog/web", "shop/search", "bank/api"].map(parseServiceName)];
 const PORTS: readonly PodPort[] = [
   { ...HTTP, targetPort: POD_PORT },
@@ -41,6 +43,10 @@ export class LocalFaultWorld implements AsyncDisposable {
    * no affected service had a working pod.
    */
   #unprovenFaultMs: number | undefined;
+  /** The last time at which a service with a pod on the broken node had no working pod. */
+  #serviceDownMs = -Infinity;
+  /** Whether a daemon has started so soon after that time that the broken node may still have had its traffic back. */
+  #hasStartedWithoutFinding = false;
 
   constructor(seed: string, { isJudged = true } = {}) {
     const [random, clock, cluster] = [seededRandom(seed), this.#clock, this.#cluster];
@@ -175,18 +181,23 @@ export class LocalFaultWorld implements AsyncDisposable {
   async #restart(): Promise<void> {
     const node = this.#pickNodeExcept(this.#workloads.brokenNode);
     this.#note(`the daemon restarts on node ${node}`);
-    this.#judge?.daemonStarts();
+    this.#daemonStarts();
     await this.#replicas.restart(node);
   }
 
   async #changeLeader(): Promise<void> {
     const node = this.#pickNodeExcept(this.#workloads.brokenNode);
     this.#note(`a follower starts on node ${node}`);
-    this.#judge?.daemonStarts();
+    this.#daemonStarts();
     await this.#replicas.startFollower(node);
     await this.#run(between(this.#random, 2, 8) * TICK_MS);
     this.#note("the follower becomes the leader");
     await this.#replicas.handOver();
+  }
+
+  #daemonStarts(): void {
+    this.#hasStartedWithoutFinding ||= this.#clock.now() - this.#serviceDownMs < BLAMED_AGAIN_MS;
+    this.#judge?.daemonStarts();
   }
 
   async #cutOffLeader(): Promise<void> {
@@ -231,6 +242,12 @@ export class LocalFaultWorld implements AsyncDisposable {
     );
   }
 
+  get #isServiceDownOnBrokenNode(): boolean {
+    const workloads = this.#workloads;
+    const isDown = (workload: Workload) => workloads.listWorking(workload).length === 0;
+    return workloads.brokenNode !== undefined && workloads.affected.some(isDown);
+  }
+
   #describe(): string {
     const workloads = this.#workloads;
     const { affected } = workloads;
@@ -241,7 +258,8 @@ export class LocalFaultWorld implements AsyncDisposable {
     const working = affected.flatMap((each) => workloads.listWorking(each));
     const areAllNewer = faultMs !== undefined && working.every(({ readyMs }) => readyMs > faultMs);
     const limit = areAllNewer ? "; only newer pods could prove the fault" : "";
-    return `in east: ${fault} in ${services}${limit}; ${this.steps.at(-1)}`;
+    const start = this.#hasStartedWithoutFinding ? "; a daemon has started without the finding" : "";
+    return `in east: ${fault} in ${services}${limit}${start}; ${this.steps.at(-1)}`;
   }
 
   async #run(forMs: number): Promise<void> {
@@ -250,6 +268,7 @@ export class LocalFaultWorld implements AsyncDisposable {
       this.#replicas.sendLog();
       await this.#clock.advance(TICK_MS);
       if (this.#cluster.failure !== undefined) throw this.#cluster.failure;
+      if (this.#isServiceDownOnBrokenNode) this.#serviceDownMs = this.#clock.now();
       this.#judge?.check();
     }
   }
