@@ -13,8 +13,8 @@ test("HealthCheck finds a third of 1,000 nodes with 150,000 pods within 48 s, an
 });
 
 /**
- * `released` is the sum of the samples of `sampleHealthyPodsLeftOut`, measured with version 0.12.0. Measure it again if the layout or the
- * network model changes.
+ * `released` is the baseline: the sum of the counts that `sampleHealthyPodsLeftOut` returned with version 0.12.0. Measure it again if you
+ * change these sizes or the simulated network.
  */
 const POLICY_SCENES = [
   { nodeCount: 300, podCount: 6_000, serviceCount: 2_000, percent: 80, released: 1_123 },

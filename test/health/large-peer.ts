@@ -70,10 +70,7 @@ export class LargePeer implements Disposable {
     });
   }
 
-  /**
-   * Counts the nodes that the health check avoids entirely. Findings for one namespace do not count, because the node's other pods still
-   * get traffic.
-   */
+  /** Counts the nodes on which the health check avoids all pods. A node that is avoided only for some namespaces does not count. */
   countLeftNodes(): { readonly inZone: number; readonly elsewhere: number } {
     const { list } = this.world.check.findingsOf(WEST);
     const nodes = list.flatMap(({ node, namespace }) => (namespace === undefined && node) || []).map(Number);
@@ -86,7 +83,7 @@ export class LargePeer implements Disposable {
     return await this.#secondsUntil(() => this.countLeftNodes().inZone === this.#zoneSize);
   }
 
-  /** Like {@link untilZoneIsLeft}, but waits until the health check has no findings left. */
+  /** Like {@link untilZoneIsLeft}, but waits until the health check reports no failure in west. */
   async untilZoneIsUsed(): Promise<number> {
     return await this.#secondsUntil(() => this.world.check.findingsOf(WEST).list.length === 0);
   }

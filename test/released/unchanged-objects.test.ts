@@ -125,7 +125,7 @@ for (const [where, platform] of Object.entries(PLATFORMS))
 test("an upgrade from 0.12.0 writes each slice with ready local pods twice beside Linkerd", {
   skip,
 }, async (t) => {
-  // Two slices are written twice each: one of the derived Service, and one of the Service basket.
+  // Two slices are written twice each: one of the derived Service, and one of the attached Service `basket`.
   assert.equal(await countWritesOfUpgrade(t, "0.12.0", { dataPlane: "linkerd" }), 2 * 2);
 });
 
@@ -147,6 +147,6 @@ test("an upgrade from 0.12.0 writes each slice of a standby once", { skip }, asy
     const pod = makeEndpoint("10.2.0.1", { ports: PORTS });
     scene.setExport(makeState(WEST, { ports: PORTS, claim: { term: 0 }, followed }, [pod]));
   };
-  // Two slices have the endpoints of west: one of the derived Service, and one of the Service basket.
+  // Two slices have the endpoints of west: one of the derived Service, and one of the attached Service `basket`.
   assert.equal(await countWritesOfUpgrade(t, "0.12.0", {}, promoteEast), 2);
 });

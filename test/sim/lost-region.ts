@@ -14,7 +14,7 @@ export interface RegionLoss {
 }
 
 export interface RegionLossOptions extends Partial<SimulationOptions> {
-  /** If true, only the clusters that will fail change their exports before the failure. This saves two thirds of the setup's CPU time. */
+  /** If true, the setup changes the exports of only the clusters that will fail, instead of all. This saves two thirds of its CPU time. */
   readonly hasShortStart?: boolean;
 }
 

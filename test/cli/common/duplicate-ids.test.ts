@@ -40,7 +40,7 @@ function asWest(override: (context: string) => object = () => ({})): StatusChang
   });
 }
 
-/** Returns the data that a context's daemon serves: a failover, a traced change and a forecast whose pod count differs by context. */
+/** Returns the history, trace and what-if data that the daemon of a context serves. The history and the pod counts differ by context. */
 function sourcesOf(context: string): Partial<HttpSources> {
   const history = documentOf([change("shop/cart", NOW_MS - 1_000, "warning", `${context} failed`)], NOW_MS);
   const step = { origin: "west", startedAt: new Date(NOW_MS).toISOString(), steps: [], waitingFor: [] };

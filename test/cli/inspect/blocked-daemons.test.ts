@@ -89,7 +89,7 @@ test("status --wait waits for the result of the first dial, and status without i
   const note = /- west has never connected. The first attempt has no result yet/;
   await expectCommand("status", 0, /0 of 1 peer reachable/, note);
   await expectCommand("status --wait --timeout 1s", 1, /^! east/, note);
-  // An older daemon reports only the address.
+  // An older daemon does not report `neverConnected`, so status knows only the address of west.
   state = { ...state, neverConnected: [] };
   await expectCommand("status --wait --timeout 1s", 1, /first attempt to connect to west.example:7300/);
   readsUntilConnected = 1;

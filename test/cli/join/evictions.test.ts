@@ -12,8 +12,8 @@ const JOIN = "join --contexts=east,west";
 const CONNECTED = /Context "east" is connected to another cluster with the id "west", at old\.example:7300/;
 
 /**
- * Returns two clusters, of which east already has a member with the id west. By default that member is a different cluster than the one
- * behind the context west, which has `NEW_CA` and the instance UID `new`.
+ * Returns the clusters east and west. East already has a ClusterSetMember named west, which the options describe. By default it belongs to
+ * a different cluster, with another CA and instance UID.
  */
 async function withFormerWest(
   t: TestContext,

@@ -182,7 +182,7 @@ step("drain refuses to drain west while cart-west exists", async () => {
 });
 
 step("the share of cart-west stays with a lost west", async () => {
-  // With this policy, both backends of the route send to west. So a later response from east proves that the failover has reached Envoy.
+  // With this policy, all requests go to west, whichever backend the route chooses. A later response from east then proves a failover.
   await setPolicy(PREFER_WEST);
   await untilPasses("responses of only west", async () =>
     assert.deepEqual(await sampleResponses(), { east: 0, west: SAMPLE_SIZE }),

@@ -25,7 +25,7 @@ export async function installEnvoyGateway(shell: Shell, cluster: TestCluster): P
   addProgramImage("envoy-gateway", controller, []);
   addProgramImage("envoy", envoy, (await run("ldd", [envoy])).match(/\/\S+/g) ?? []);
   const chart = `${module}/charts/gateway-helm`;
-  // The Go module contains only a template of values.yaml, so set the image and the pull policy that a release would fill in.
+  // The chart comes from Envoy Gateway's source code, where values.yaml is only a template. So set the images and the pull policy here.
   await shell.run(
     `${helm} install envoy-gateway ${chart} --namespace envoy-gateway-system --create-namespace \\
       --values ${chart}/values.tmpl.yaml \\

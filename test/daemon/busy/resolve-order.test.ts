@@ -13,8 +13,8 @@ const CHANGES_PER_SECOND = 250;
 const RESOLVE_MS = 5;
 const STANDBY = servicesNamed("standby-", 60);
 /**
- * The number of other writes that may start before the failover's last write. It is not zero, because one reconcile in 17 is reserved for
- * lower priorities, and because some writes start before the daemon has resolved the failure.
+ * Maximum number of unrelated writes that may start before the last write of the failover. It is not zero, because the work queue also
+ * serves lower priorities, and some writes start before the daemon has processed the failure.
  */
 const FEW_WRITES = 10;
 

@@ -1,4 +1,4 @@
-/** Tests that history entries are grouped and compared by their facts, ignoring the pod counts and times in their messages. */
+/** Tests that history entries are grouped and compared without regard to the pod counts and times in their messages. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseServiceName } from "../../../src/model/names.ts";

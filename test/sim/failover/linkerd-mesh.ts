@@ -8,8 +8,8 @@ import { LinkerdModel } from "./judge/linkerd.ts";
 export const LINKERD_CRD = { metadata: { name: "serviceprofiles.linkerd.io" } };
 const NAMESPACE = "shop";
 /**
- * A new Pod is named `<app>-<ordinal>`, with the first free ordinal. The search starts at 0, 1 or 2 in turn, so a name is often reused with
- * a different address, as in a StatefulSet.
+ * The number of ordinals (0, 1, 2) at which the search for a free Pod name `<app>-<ordinal>` can start. The start changes with each new
+ * Pod, so that an old name often gets a different address.
  */
 const ORDINAL_OFFSETS = 3;
 const FIRST_UNIQUE_ORDINAL = 1_000;
@@ -18,9 +18,8 @@ const FIRST_UNIQUE_ORDINAL = 1_000;
 export class LinkerdMesh {
   readonly model = new LinkerdModel((pod) => this.#pods.has(pod));
   /**
-   * Whether new Pods reuse the names of deleted Pods. Set this to false while the daemon can lag so far that it misses the whole
-   * replacement of a Pod. Otherwise the test hits a known limit (src/kubernetes/README.md): if the derived Service gets its selector during
-   * that lag, Linkerd keeps the Pod's old address.
+   * Whether new Pods reuse the names of deleted Pods, as in a StatefulSet. Set it to false if the test delays the daemon so much that it
+   * can miss the replacement of a Pod. Linkerd may then keep the Pod's old address, which is a known limit (src/kubernetes/README.md).
    */
   reusesNames = true;
   readonly #api: MemoryApi;

@@ -11,7 +11,7 @@ import { LinkerdScene, LOCAL_PODS, WEST_POD } from "./linkerd-scene.ts";
 import { CART, EAST, SECOND_MS } from "./scene.ts";
 
 const ALL_PODS = [...LOCAL_PODS, WEST_POD];
-/** All holds and failbacks end within this time. */
+/** After a repair, traffic returns to the preferred endpoints within this time. */
 const RECOVERY_MS = 1_000 * SECOND_MS;
 
 /** Returns the `targetRef`s in the EndpointSlices that Kubernetes writes for the exported Service. */
@@ -174,8 +174,8 @@ test("ambient mode removes the references, and Linkerd's client keeps the local 
   await scene.settle();
   assert.deepEqual([scene.referencesIn(), scene.referencesIn("basket")], [{}, {}]);
   assert.deepEqual(scene.reachedByLinkerd(), ALL_PODS);
-  // During the change, the daemon briefly hides each ready endpoint by referring to a Pod that does not exist. That `targetRef` must have a
-  // namespace, because some controllers expect one.
+  // During the change, the daemon briefly gives each ready endpoint a `targetRef` to a Pod that does not exist. That `targetRef` must have
+  // a namespace, because some controllers expect one.
   const references = api.writes
     .slice(before)
     .flatMap(({ body }) => items(body.endpoints).flatMap((each) => fields(each).targetRef ?? []));

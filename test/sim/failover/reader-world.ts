@@ -23,7 +23,7 @@ const WATCH_LAGS_MS = [0, 0, 200, 1_500];
 /** The daemon retries all refused writes within this time. */
 const RECOVERY_MS = 70 * SECOND_MS;
 
-/** A scene in which west has the oldest export of `cart`, so that it can promote itself. */
+/** A scene in which west has the oldest export of `cart`, and can be promoted to the primary cluster of that service. */
 class PromotionScene extends Scene {
   #claim: TermClaim | undefined;
   #west: ServiceExportState | undefined;

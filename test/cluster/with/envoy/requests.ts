@@ -64,7 +64,7 @@ export class Requests implements Disposable {
     return Date.now();
   }
 
-  /** Waits until the latest requests of all flows have failed. */
+  /** Waits until the last `STEADY_COUNT` requests of each {@link Flow} have failed. */
   async untilFailing(): Promise<void> {
     await untilPasses("failed requests", async () => {
       for (const flow of Object.keys(this.#flows)) {

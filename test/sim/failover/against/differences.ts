@@ -20,7 +20,7 @@ export interface Difference {
   readonly subject: string;
   /** What the two versions do. */
   readonly detail: string;
-  /** See `ClientFacts.describe`. If the difference is in the number of writes, this is the result of {@link findImprovement}. */
+  /** A description of the simulated state at `atMs`. For the harm "writes more", it is the result of {@link findImprovement} instead. */
   readonly situation: string;
   readonly atMs: number;
 }
@@ -107,7 +107,7 @@ function describeHarm(differences: readonly Difference[]): readonly string[] {
   return [[`today's code ${differences[0]!.harm} for ${totalMs / 1_000} s longer`, ...lines].join("\n")];
 }
 
-/** Returns the first situation in which today's code loses fewer connections than the release, or an empty text if there is none. */
+/** Finds the first sample in which `today` loses fewer connections than `release`. Returns its `situation`, or "" if there is none. */
 function findImprovement(today: Trace, release: Trace): string {
   const isBetter = (now: Sample, at: number) =>
     compareSamples(release.samples[at] ?? now, now).some(({ harm }) => harm === "loses connections");

@@ -4,7 +4,7 @@ import { fields, items, type JsonObject, text } from "../../../../src/text/json.
 interface Stream {
   /** The backends that the destination controller knows, by endpoint id. */
   entries: ReadonlyMap<string, string>;
-  /** The backends that a client's proxy knows, if it has been connected since the stream began. */
+  /** The backends that the proxy of a long-running client knows. */
   readonly proxy: Set<string>;
 }
 
@@ -71,8 +71,8 @@ export class LinkerdModel {
   }
 
   /**
-   * Updates the controller's entries, and sends the added and removed ids to the proxy. The proxy applies removals last, and by backend
-   * instead of by id, so it can lose a backend that another id still uses.
+   * Updates the controller's endpoints, and sends the changes to the proxy. The controller identifies an endpoint by its id, but the proxy
+   * by its address and port. So if two ids have the same address and port, removing one id removes the backend from the proxy.
    */
   #publish(key: string, removed: readonly Entry[], added: readonly Entry[]): void {
     const stream = this.#streams.getOrInsert(key, { entries: new Map(), proxy: new Set() });
@@ -103,7 +103,7 @@ function streamsOf({ metadata, ports }: JsonObject): readonly string[] {
   return items(ports).map((port) => `${service} ${text(fields(port).name)}`);
 }
 
-/** Returns only the ready endpoints. Linkerd ignores all others, so it cannot fall back to reserve endpoints. */
+/** Returns only the ready endpoints, because Linkerd ignores all others. */
 function entriesIn(slice: JsonObject, key: string): readonly Entry[] {
   const { port } = fields(items(slice.ports)[streamsOf(slice).indexOf(key)]);
   if (port === undefined) return [];

@@ -81,8 +81,8 @@ function findWrongProblem(cases: readonly Case[], { problems }: Outputs, object:
   // If only clusters out of reach have such pods, both severities are right.
   const expected = allowed.some(({ of }) => hasPods(of)) ? "warning" : !truth.exports.some(hasPods) && "info";
   const isUnknown = truth.exports.some((of) => !isReached(truth, of));
-  // If pods without the port have replaced pods with it, the daemon warns. A restarted daemon has not seen the replacement and reports only
-  // info, so accept both severities.
+  // The daemon warns if pods that had this port were replaced by pods without it. After a restart it no longer knows of the old pods, and
+  // reports the severity "info". Accept both.
   const mayBeReplaced = truth.exports.some(
     (of) => of.pods.length > 0 && of.commonPorts?.has(client.port.name),
   );

@@ -12,9 +12,9 @@ import type { FaultyWorkloads } from "./faulty-workloads.ts";
 
 /** The manual promises that the daemon detects a failure within this time. */
 export const FOUND_MS = 10_000;
-/** Repaired pods must get traffic again within this time. It covers the next probe and the hold, even if every step doubled the hold. */
+/** Repaired pods must get traffic again within this time. It includes the daemon's recovery delay, which can double with each step. */
 export const RETURN_MS = 100_000;
-/** After all pods of a service were down, the daemon does not use that service as evidence against a node for this long. */
+/** After a service had no working pod, the daemon may keep sending traffic to its pods on the broken node for this long. */
 const DISTRUSTED_MS = 10_000;
 /** The daemon adds a pod to its EndpointSlices within this time after the pod becomes ready. */
 const LISTED_MS = 2_000;
@@ -36,15 +36,15 @@ export class LocalFaultJudge {
   /** The time at which each current violation of a rule began. The key names the rule and the pod. */
   #brokenSinceMs = new Map<string, number>();
   /**
-   * The last time at which the daemon could reach no working pod of each service. After that time, traffic may stay on the standby clusters
-   * until the hold ends.
+   * For each service, the last time at which the daemon could reach none of its working pods. For `RETURN_MS` after that time, traffic may
+   * stay on the standby clusters.
    */
   readonly #hiddenMs = new Map<Workload, number>();
   /** The last time at which each service had no working pod. */
   readonly #downMs = new Map<Workload, number>();
   /** The pods that have failed at any time. */
   readonly #everFailed = new Set<Pod>();
-  /** The pods whose failure the daemon can detect, because they responded to it earlier or were already left out when it started. */
+  /** The pods whose failure the running daemon must detect: they responded to its probes, or were known to have failed when it started. */
   #known = new Set<Pod>();
   /** The pods that were ready before the fault began, and have been ready ever since. */
   #witnesses = new Set<Pod>();
@@ -52,8 +52,8 @@ export class LocalFaultJudge {
   #isNodeBlamed = false;
   #hasRestarted = false;
   /**
-   * False once a daemon has started without a stored finding about refused connections. That daemon may never see the stopped programs
-   * accept a connection, so it need not report their refusals as critical.
+   * Whether the daemon knows that the pods in `workloads.stopped` once accepted connections. It becomes false if a daemon starts while none
+   * of those pods is recorded as failed.
    */
   #areRefusalsKnown = true;
 
@@ -64,7 +64,7 @@ export class LocalFaultJudge {
     this.#replicas = replicas;
   }
 
-  /** Must be called when a daemon starts. It resets the evidence, because a new process knows only the stored findings. */
+  /** Must be called when a daemon starts. A new daemon knows which pods were recorded as failed, but not which pods responded earlier. */
   daemonStarts(): void {
     this.#known = new Set(this.#listBlamed());
     this.#hasRestarted = true;
@@ -141,14 +141,17 @@ export class LocalFaultJudge {
     if (this.#workloads.stopped.has(pod)) return working.length > 0;
     if (!this.#workloads.doMostNodesWork || !this.#known.has(pod)) return false;
     if (this.#elapsedMs(this.#downMs, workload) < DISTRUSTED_MS) return false;
-    // A restarted daemon has never had a response from the node's closed port, so it cannot distinguish a broken node from overloaded pods.
-    // It therefore leaves out at most half of the pods.
+    // If the daemon started after the node broke, it cannot distinguish the broken node from overloaded pods. It therefore takes traffic
+    // off at most half of the pods.
     const isAtLimit = 2 * this.#listLeftOut(workload).length >= listReady(workload).length;
     if (this.#hasRestarted && isAtLimit) return false;
     return this.#isNodeBlamed || working.some((each) => this.#witnesses.has(each));
   }
 
-  /** Whether `status` must report the pod's refusals as critical, because Causeway cannot leave out an attached Service's own pods. */
+  /**
+   * Whether `status` must be critical because this pod refuses connections. That applies to the pods that an attached Service selects
+   * itself: Causeway cannot take traffic off them.
+   */
   #mustBeCritical({ service }: Workload, pod: Pod): boolean {
     const { annotations } = fields(this.#cluster.api.get("services", service)?.metadata);
     return (
@@ -177,8 +180,8 @@ export class LocalFaultJudge {
   }
 
   /**
-   * Returns the pods that are left out because the daemon considers them failed. If `status` reports no failed endpoints, the result is
-   * empty, because pods are then left out only by a hold.
+   * Returns the ready pods that get no traffic because the daemon considers them failed. If `status` reports no failure, returns none: any
+   * pod without traffic is then only waiting for the recovery delay to end.
    */
   #listBlamed(): readonly Pod[] {
     if (!this.#listProblems().some(({ code }) => code === "EndpointsUnreachable")) return [];

@@ -16,7 +16,7 @@ import { FOUND_MS, LocalFaultJudge, RETURN_MS } from "./local-fault-judge.ts";
 
 export const LOCAL_FAULT_STEPS = 4;
 const TICK_MS = 1_000;
-/** After all working pods of a service were unready, a broken node can have its traffic back for this long. */
+/** After a service had no working pod, the daemon can need this long to detect the broken node again. */
 const BLAMED_AGAIN_MS = 15_000;
 const SERVICES = [CART, ...["blog/web", "shop/search", "bank/api"].map(parseServiceName)];
 const PORTS: readonly PodPort[] = [
@@ -39,13 +39,13 @@ export class LocalFaultWorld implements AsyncDisposable {
   readonly #replicas: Replicas;
   readonly #judge: LocalFaultJudge | undefined;
   /**
-   * The time at which the node broke. It is set only if the daemon could not prove the fault at that time, because too few nodes worked or
-   * no affected service had a working pod.
+   * The time at which the node broke, if the daemon could not detect the fault then. Detection needs enough working nodes, and a working
+   * pod of an affected service for comparison.
    */
   #unprovenFaultMs: number | undefined;
   /** The last time at which a service with a pod on the broken node had no working pod. */
   #serviceDownMs = -Infinity;
-  /** Whether a daemon has started so soon after that time that the broken node may still have had its traffic back. */
+  /** Whether a daemon started within `BLAMED_AGAIN_MS` after `#serviceDownMs`, when the node may not have been recorded as broken. */
   #hasStartedWithoutFinding = false;
 
   constructor(seed: string, { isJudged = true } = {}) {
