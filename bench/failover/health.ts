@@ -19,7 +19,7 @@ function describe({ serviceCount, podCount, nodeCount, isRandom }: Layout): stri
   return `${serviceCount} services with ${podCount} endpoints on ${nodeCount} nodes${isRandom ? ", placed at random" : ""}`;
 }
 
-/** @returns the CPU time for one result at rest, in µs */
+/** @returns the CPU time per handshake while nothing fails, in µs */
 async function measure(serviceCount: number): Promise<number> {
   const layout = { nodeCount: NODES, podCount: ENDPOINTS, serviceCount };
   using peer = new LargePeer(layout);

@@ -9,7 +9,7 @@ const MAX_SECONDS = { mesh: 5, hubs: 6.5, overlay: 6 };
 /**
  * Simulates the failure of each region, each in a new clusterset. Prints how long it takes until all surviving clusters consider a failed
  * cluster unreachable. The simulator throws an error if a session ends because of a rate limit.
- * @param isOnce if true, only the failure of the first region is simulated, with a cheaper setup
+ * @param isOnce if true, only the first region fails, and `hasShortStart` is set to save CPU time
  */
 export function measureLostRegion(
   count: number,

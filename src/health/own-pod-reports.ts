@@ -123,8 +123,8 @@ export function withLocalFailures(
 }
 
 /**
- * Whether the check has stopped reporting a node, or all the given pods of a service, as failed although they have not responded again.
- * This happens when most nodes stop responding, because the likely cause is then a NetworkPolicy.
+ * Whether a node or the pods of a service are no longer reported as failed, although they have not responded again. This happens when most
+ * nodes stop responding: the check then assumes that a NetworkPolicy blocks it.
  * @param groups the groups of the service. Ignored if `node` is set
  */
 export function hasLapsed(

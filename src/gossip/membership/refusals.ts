@@ -59,7 +59,7 @@ const LOGGED_EVERY_MS = 60_000;
 /** Maximum number of entries in `#loggedAtMs`. A full map is cleared, so some refusals are then logged again too early. */
 const LOGGED_MAX_COUNT = 4_096;
 
-/** A refusal of relayed data can expire after this many request intervals (`searchMs`) in which it was not repeated. */
+/** Minimum age at which a refusal of relayed data can expire, as a multiple of `searchMs`. */
 const REQUESTS_UNTIL_EXPIRY = 3;
 
 /** Records each refusal in the {@link Refusals} of its cluster, and logs refusals at a limited rate. */
@@ -95,10 +95,10 @@ export class RefusalLog {
   }
 
   /**
-   * Removes old refusals of relayed data if their cause is gone. The cause is gone in two cases:
-   * - The cluster that the data comes from (its origin) is now connected.
-   * - The origin is not a member, and the peer no longer has its data. The head of such an origin is requested every `searchMs`, so the
-   *   refusal would have been repeated if the peer still had the data.
+   * Removes old refusals of data that a peer relayed from another cluster (the origin), in two cases:
+   * - The origin is now connected.
+   * - The origin is not a member. This cluster requests the data of non-members every `searchMs`, so an old refusal means that the peer has
+   *   stopped sending the data.
    */
   expireRelayed(): void {
     const { wallMs, limits } = this.#context;

@@ -51,8 +51,8 @@ interface RelayedProbe {
 /** Maximum number of probes that are relayed at the same time. Further requests are answered without contacting the target. */
 const RELAYED_MAX_COUNT = 512;
 /**
- * The share of another relay's frame rate limit that the probes forwarded to it may use. The share is small, because that relay also
- * forwards probes to this cluster, and the answers to them need an equal share.
+ * Forwarded probes may use this share of a session's frame rate limit. Probes are forwarded in both directions, so the same share must
+ * remain free for this cluster's answers.
  */
 const FORWARDED_FRAMES_SHARE = 0.25;
 /**
@@ -211,9 +211,9 @@ export class IndirectProbes {
   }
 
   /**
-   * Forwards a probe to another relay. Above the rate limit, this cluster instead answers without a signature, which means that it has
-   * not reached the target. The limit is needed because a hub receives thousands of probes per second when a region fails. If it
-   * forwarded them all, the next hub would close the session.
+   * Forwards a probe to another relay, at a limited rate. When a region fails, a hub receives thousands of probes per second, and the next
+   * hub would close a session that carried them all.
+   * A probe above the limit gets an unsigned answer, which means "target not reached".
    */
   #forwardToRelay(from: Session, relay: Session, request: ProbeRequest): void {
     if (this.#relayed.has(toHex(request.nonce))) return;

@@ -30,7 +30,7 @@ export function serviceWithChangedPods(
   return owner.kind === "service" && isServiceName(owner.key) ? owner.key : undefined;
 }
 
-/** The derived or attached Service whose slices are being written. */
+/** The Service whose slices Causeway is writing: one that it created for an import (derived), or a user's own (attached). */
 interface LocalService {
   readonly cluster: ClusterId;
   readonly namespace: string;
@@ -56,8 +56,8 @@ export function withPodReferences(
 }
 
 /**
- * Returns a map from address and port ({@link socketOf}) to Pod name. If the exported Service no longer lists an endpoint, the endpoint
- * keeps the name that is already written, because the plans can be older than the slices of that Service.
+ * Returns a map from address and port ({@link socketOf}) to Pod name. Names come from `exported`. A plan can still list an endpoint that
+ * `exported` has already dropped, so `written` is the fallback.
  */
 function findPodNames(
   written: readonly EndpointSliceObject[],

@@ -29,9 +29,9 @@ export async function removeSlice(
 }
 
 /**
- * Deletes a slice. If the slice has Pod references, an update first removes its endpoints, because Linkerd keeps the endpoints of a
- * deleted slice if their Pods no longer exist. Slices that Kubernetes wrote are deleted without this update, because the admission policy
- * does not allow it.
+ * Deletes a slice. If the slice has Pod references, an update first removes its endpoints, because Linkerd keeps the endpoints of a deleted
+ * slice if their Pods no longer exist.
+ * Slices that Kubernetes wrote are only deleted, because Causeway's admission policy forbids the daemon to update them.
  */
 async function deleteSlice(
   slice: EndpointSliceObject,

@@ -3,7 +3,7 @@ import { fields, items, text } from "../../text/json.ts";
 import { readHealth } from "./reached-endpoints.ts";
 import type { EndpointSliceObject } from "./types.ts";
 
-/** The API server does not validate `targetRef`, so this pattern rejects names that contain a separator of {@link packReadyPods}. */
+/** Accepts only names without the separators of {@link packReadyPods} (space and `=`). The API server does not validate `targetRef`. */
 const POD_NAME = /^[-._a-z0-9]{1,253}$/;
 
 /** Encodes the address and Pod name of each ready endpoint in one string, to save memory. Undefined if no ready endpoint names a Pod. */
