@@ -31,8 +31,8 @@ export function combineHistories(histories: readonly HistoryDocument[]): readonl
       rows.push(next);
     } else {
       same.seenIn.push(cluster);
-      // If two clusters recorded different messages, the row will name the cluster whose message it shows. That is unnecessary if the row
-      // lists failed clusters, because the messages then differ only in times and counts.
+      // The row shows only one cluster's message, so note if another cluster's message differs. Skip rows that have `clusters`: their
+      // messages differ only in times and counts.
       if (same.message !== next.message && same.clusters === undefined) differing.add(same);
       same.lastedMs &&= Math.max(same.lastedMs, next.lastedMs ?? 0);
       same.longestMs &&= Math.max(same.longestMs, next.longestMs ?? 0);

@@ -17,7 +17,7 @@ export function findWriteOutage(problems: readonly Problem[]): Problem | undefin
   return problems.find(({ code }) => WRITE_OUTAGES.has(code));
 }
 
-/** Returns the warning that reports about traffic show while the daemon cannot write to Kubernetes, or undefined if it can write. */
+/** Returns a warning text if the daemon cannot write to Kubernetes, and otherwise undefined. */
 export function describeWriteOutage(problems: readonly Problem[]): string | undefined {
   const outage = findWriteOutage(problems);
   if (outage === undefined) return undefined;

@@ -24,7 +24,7 @@ export interface JoinOptions {
 
 /** A connected member that a joining cluster would replace, because both have the same id. */
 export interface Eviction {
-  /** Names the context that is connected to the member, and the member's addresses. */
+  /** A message for the user. It says which context is connected to the member, and at which addresses. */
   readonly message: string;
   readonly hasOtherCa: boolean;
 }
@@ -96,7 +96,7 @@ function chooseAdmission(
   return earliest ?? (hasJoined ? undefined : timestamp(nowMs));
 }
 
-/** Returns an eviction if `here` is connected to a different cluster that has the same id as `newcomer`. */
+/** Checks whether `newcomer` would replace a different cluster that has the same id and is connected to `here`. */
 export function findEviction(here: JoiningCluster, newcomer: JoiningCluster): Eviction | undefined {
   const { cluster, trustBundle } = newcomer.identity;
   const { spec, status } = findMember(here, cluster) ?? {};

@@ -89,8 +89,8 @@ async function judgeBackend(
 }
 
 /**
- * Whether the import's EndpointSlices have a ready endpoint. If the import has a derived Service, this reads the slices of that Service,
- * because only they include the pods that its selector matches.
+ * Whether an import has a ready endpoint. If the daemon has created a Service for the import (`derivedService`), reads the EndpointSlices
+ * of that Service, because only they list the pods that the Service selects.
  */
 async function hasReadyEndpoints(api: ObjectApi, { service, derivedService }: Import): Promise<boolean> {
   const labelSelector =

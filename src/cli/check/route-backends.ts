@@ -5,7 +5,7 @@ import type { KubeObject } from "../../setup/object-types.ts";
 import { fields, items, text } from "../../text/json.ts";
 
 export interface Backend {
-  /** `other` stands for any kind that only some gateway controllers support, including a route's custom filters. */
+  /** `other` is any other kind of object that the route refers to, as a backend or as a custom filter. */
   readonly kind: "Service" | "ServiceImport" | "other";
   readonly namespace: string;
   readonly name: string;

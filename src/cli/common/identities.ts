@@ -1,4 +1,4 @@
-/** Detects contexts that lead to different clusters with the same id, for the commands that do not print a list of problems. */
+/** Warns if two kubeconfig contexts point to different clusters that have the same cluster id. */
 import { CLI_COMMAND } from "../../config/command-names.ts";
 import { findDuplicateId, type IdentifiedContext } from "../../problems/duplicate-ids.ts";
 import { mapClusters } from "./context-groups.ts";
@@ -7,7 +7,10 @@ import { MARKS } from "./text.ts";
 
 const NOT_IDENTIFIED = "another cluster with the same id may be overlooked";
 
-/** Reads the identity of each context that has answered. Returns none if only one has answered, because there is nothing to compare. */
+/**
+ * Reads the cluster id, clusterset and peers of each context whose answer is not an error. Returns an empty list if there are fewer than
+ * two such contexts, because there is nothing to compare.
+ */
 export async function readIdentities(
   session: Session,
   answers: readonly Answer<object>[],
@@ -30,7 +33,7 @@ export function warnOfDuplicateIds({ output }: Session, all: readonly Identified
   output.error(...new Set(lines));
 }
 
-/** Like {@link warnOfDuplicateIds}, but for answers that contain only the cluster id. Only daemons that share an id are queried. */
+/** Warns if answers with the same cluster id come from different clusters. Queries the daemons of those answers to find out. */
 export async function checkEqualIds(
   session: Session,
   answers: readonly { readonly context: string; readonly cluster: string }[],

@@ -118,7 +118,7 @@ async function checkNamespace(session: Session, namespace: string): Promise<void
   if (!reasons.includes(undefined)) throw usageError(reasons[0]!);
 }
 
-/** Names the members that have no column in the table, because they have never connected to any of the queried clusters. */
+/** Returns a note that names the members missing from the table of services: those that have never connected to a queried cluster. */
 function neverConnectedLines(
   views: readonly ClusterServices[],
   clusters: readonly string[],

@@ -23,7 +23,7 @@ interface ClusterSummary {
   readonly daemon: { readonly version: string; readonly leader: string | undefined };
   readonly peers: readonly PeerSummary[];
   readonly services: Pick<StatusReport, "exported" | "imported" | "moved" | "leavingRegion" | "promotable">;
-  /** The lines about drains, failbacks, load and the data plane. */
+  /** The lines that `status` prints about drains, failbacks, load and the data plane. */
   readonly notes: readonly string[];
   /** The tables of `--services`. */
   readonly tables: readonly (readonly string[])[];

@@ -56,7 +56,7 @@ export interface InstallPlan {
   readonly kept: readonly string[];
   /** The keys of the settings that `--config` resets to their defaults. */
   readonly reset: readonly string[];
-  /** Warnings about existing values that cannot be read, and that the installation therefore replaces. */
+  /** Warnings about invalid values in the objects that are already installed. `install` overwrites these values. */
   readonly warnings: readonly string[];
   /** All objects to apply, except the CRDs and those of the node agent. */
   readonly objects: readonly KubeObject[];

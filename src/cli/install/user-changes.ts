@@ -49,8 +49,8 @@ export function keepUserChanges(defaults: KubeObject, live: KubeObject | undefin
 }
 
 /**
- * Returns a warning if the annotation that records an object's defaults is invalid. Without that annotation, {@link keepUserChanges}
- * cannot recognize all of the user's changes.
+ * Returns a warning if {@link DEFAULTS_ANNOTATION} is invalid. That annotation holds the default `spec` of the last `install`, which {@link
+ * keepUserChanges} needs to find what the user has changed since.
  */
 export function invalidRecordWarnings(live: KubeObject | undefined): readonly string[] {
   const recorded = live?.metadata.annotations?.[DEFAULTS_ANNOTATION];

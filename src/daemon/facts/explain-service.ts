@@ -80,7 +80,7 @@ export function whyNotImported(started: Started, service: ServiceName): string {
   return `No cluster exports a service ${service}${because ?? ""}`;
 }
 
-/** The CLI parses these lines in `parseRefusedExports`, so their wording must match that function. */
+/** Returns one line for each cluster that is not allowed to export the service. `parseRefusedExports` in the CLI parses these lines. */
 function explainMissingGrants({ pipeline }: Started, service: ServiceName): readonly string[] {
   const excluded = pipeline?.grants.excludedFrom(service) ?? [];
   return excluded.map(

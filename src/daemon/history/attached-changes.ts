@@ -71,8 +71,8 @@ export class AttachedChanges {
 }
 
 /**
- * Marks a cause that concerns this cluster's export as able to move traffic in either direction. The reason is that a policy ranks the
- * local pods of a Service only while they are exported.
+ * Sets `effect` to `any` if the cause concerns this cluster's own export. Such a cause can move traffic to or from the local pods, because
+ * a policy applies to these pods only while their Service is exported.
  */
 function forExportedService(cause: Cause, { clusters }: ImportedService): Cause {
   const isOfOwnExport = clusters.some(({ own, cluster }) => own && cluster === cause.cluster);

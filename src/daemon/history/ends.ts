@@ -26,7 +26,7 @@ export interface Situation {
   readonly hasPauseJustBegun: boolean;
 }
 
-/** The reason why a state is no longer reported. `kind` is stored as the cause in the history entry. */
+/** Why a state, such as a problem or a drain, has ended. `kind` is stored as the cause in the history entry. */
 interface Reason {
   readonly kind: string;
   readonly text: string;
@@ -146,7 +146,7 @@ function judgePods(
   const ready = failedPods.filter((pods) => hasReadyEndpoint(table, cluster, pods));
   if (ready.length === 0)
     return { kind: "podsRemoved", text: "the failed pods are gone, or are no longer ready" };
-  // Exclude `NodeDown`, because it comes from the node check, and `hasLapsed` covers only the health check of pods.
+  // `hasLapsed` knows only the results of the health check of pods. The problem `NodeDown` comes from a separate check of nodes.
   const isOfLocalPods = cluster === self && code !== "NodeDown";
   return isOfLocalPods && ready.every((pods) => health.hasLapsed(pods)) ? LAPSED : undefined;
 }
@@ -163,8 +163,8 @@ function hasReadyEndpoint(table: Table, cluster: string, { service, node, addres
 }
 
 /**
- * Replaces the cause "recovery" if local pods get their traffic back without having responded. That happens if the health check can no
- * longer judge the pods, and so stops reporting them as failed.
+ * Corrects the causes of a traffic move back to local pods that have not recovered. The health check can stop reporting pods as failed
+ * although they still do not respond (see `HealthCheck.hasLapsed`). The cause is then {@link LAPSED}, not a recovery.
  */
 export function withLapsedFindings(
   move: Move,

@@ -60,12 +60,15 @@ export const NOTHING_TO_DO: DnsPlan = {
   isDnsmasqUncached: false,
 };
 export const MANUAL = "see deploy/manual/reference/dns.md";
-/** dnsmasq retries a query from the same source port, so connection tracking sends each retry to the same unresponsive replica. */
+/**
+ * dnsmasq (part of kube-dns) retries a query from the same source port. Connection tracking therefore sends each retry to the same replica
+ * of the daemon, even if that replica does not respond.
+ */
 export const DNSMASQ_NOTICE =
   "with kube-dns, most lookups of a busy name can fail while one replica of the daemon is silent. NodeLocal DNSCache prevents that";
 export const UPDATE_STEP = "In that block, replace force_tcp by prefer_udp";
 
-/** Returns a plan in which the user corrects an invalid setting. It proposes no value, because that could drop parts of the user's value. */
+/** Returns a plan that asks the user to fix an invalid DNS setting. It suggests no replacement, which could lose parts of the setting. */
 export function planCorrection(instruction: string, zones: readonly string[]): DnsPlan {
   return { ...NOTHING_TO_DO, missingZones: zones, instructions: [instruction], hasInvalidSetting: true };
 }

@@ -60,7 +60,7 @@ export function planDns(dns: ClusterDns, wanted: Wanted): DnsPlan {
   };
 }
 
-/** If the workload of kube-dns was not found, assume the classic version, which has dnsmasq. */
+/** Whether pods query the dnsmasq of kube-dns without NodeLocal DNSCache. If it is unknown whether kube-dns has dnsmasq, assumes so. */
 function isDnsmasqUncached({ server, cache, unknownResolver }: ClusterDns): boolean {
   const hasDnsmasq = server.kind === "kube-dns" && server.hasDnsmasq !== false;
   return hasDnsmasq && cache === undefined && unknownResolver === undefined;
@@ -76,7 +76,7 @@ function planServer({ server, cache }: ClusterDns, kubeDns: KubeDnsSettings, wan
       return withSyntaxErrors(server, wanted, () => planCoreDns(server, wanted, isKubespray ?? false));
     }
     case "kube-dns":
-      // If there is a cache, name it in the instruction, because it rejects every value that kube-dns rejects, and some more.
+      // If NodeLocal DNSCache is installed, name it in the instruction, because it validates the ConfigMap more strictly than kube-dns.
       if (kubeDns.kind === "invalid")
         return planInvalidConfigMap(cache ? CACHE : "kube-dns", kubeDns.fault, wanted);
       return planEntries(forwardedBy(kubeDns.stubDomains), wanted, (zones) =>
@@ -132,9 +132,9 @@ function planInvalidConfigMap(reader: string, fault: string, { zones }: Wanted):
 function planCache(cache: ConfigSource, dns: ClusterDns, kubeDns: KubeDnsSettings, wanted: Wanted): DnsPlan {
   if (kubeDns.kind === "valid") return planCacheZones(cache, dns, kubeDns.stubDomains, wanted);
   const plan = planCacheZones(cache, dns, new Map(), wanted);
-  // If the server is kube-dns, `planServer` already reports the invalid ConfigMap.
+  // If the cluster's DNS server is kube-dns, `planServer` already reports that ConfigMap kube-dns is invalid.
   if (dns.server.kind === "kube-dns") return plan;
-  // The invalid ConfigMap is harmless if the cache's own Corefile forwards the daemon's zones, and no stub domain names them.
+  // Report the invalid ConfigMap only if it affects Causeway: a zone of the daemon is not forwarded, or appears in `stubDomains`.
   const written = dns.kubeDnsData.stubDomains?.toLowerCase() ?? "";
   const isAffected = plan.missingZones.length > 0 || wanted.zones.some((zone) => written.includes(zone));
   return isAffected ? planInvalidConfigMap(CACHE, kubeDns.fault, wanted) : plan;
@@ -168,7 +168,7 @@ function planCacheZones(
     (zone) =>
       !isStubDomain(zone) && !upstreamsOf(findServingBlock(blocks, zone, port), zone).some(leadsToDaemon),
   );
-  // Skip this check if the server is kube-dns, because `planServer` already checks the addresses of the stub domains.
+  // Find the zones whose stub domain does not point to the daemon. If the DNS server is kube-dns, `planServer` already finds them.
   const staleZones = zones.filter(
     (zone) =>
       dns.server.kind !== "kube-dns" &&
