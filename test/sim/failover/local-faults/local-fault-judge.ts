@@ -129,11 +129,22 @@ export class LocalFaultJudge {
     return failed.flatMap((pod) => {
       const broken = [
         reached.includes(pod.address) && this.#mustBeLeftOut(workload, pod) && "failed pods are left out",
-        this.#known.has(pod) && !this.#isReported(workload, pod) && "status reports failed pods",
+        this.#mustBeReported(pod) && !this.#isReported(workload, pod) && "status reports failed pods",
         this.#mustBeCritical(workload, pod) && !this.#isCritical && "refusals that clients get are critical",
       ];
       return broken.flatMap((rule) => (rule ? `${rule}: ${pod.address}` : []));
     });
+  }
+
+  #mustBeReported(pod: Pod): boolean {
+    // A broken node gets its traffic back for a short time after one of its services had no working pod. A restarted daemon may not name
+    // the node's other services during that time, because it tries a service that has never responded only once a minute.
+    const wasDown = (workload: Workload) => this.#elapsedMs(this.#downMs, workload) < DISTRUSTED_MS;
+    const { affected, brokenNode } = this.#workloads;
+    const hasJustReturned = affected.some(
+      (each) => this.#workloads.listWorking(each).length > 0 && wasDown(each),
+    );
+    return this.#known.has(pod) && !(this.#hasRestarted && pod.node === brokenNode && hasJustReturned);
   }
 
   #mustBeLeftOut(workload: Workload, pod: Pod): boolean {

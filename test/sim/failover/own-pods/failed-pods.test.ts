@@ -222,3 +222,18 @@ for (const afterMs of [300, 700, 1_200, 2_000])
     scene.network.fail(onNodes(2));
     await expectLeft(scene, "10.1.2.1");
   });
+
+test("traffic leaves a broken node again if the other pods are unready just after a restart", async () => {
+  await using scene = await startScene({ cart: THREE.cart });
+  scene.network.fail(onNodes(3));
+  await expectLeft(scene, "10.1.3.1");
+  await scene.restart();
+  await scene.run(1_000);
+  scene.cluster.setPods(
+    CART,
+    THREE.cart.map((pod, at) => (at < 2 ? { ...pod, ready: false, serving: false } : pod)),
+  );
+  await scene.run(8_000);
+  scene.cluster.setPods(CART, THREE.cart);
+  await expectLeft(scene, "10.1.3.1", 2 * ENDPOINT_MS);
+});
