@@ -8,6 +8,7 @@ import type { Installation, Promotion } from "../judge/promotions.ts";
 import type { Truth } from "../judge/truth.ts";
 import { JudgeError } from "../judge-scene.ts";
 import type { Site } from "./site.ts";
+import { TODAY } from "./versions.ts";
 
 /** Critical although all clients work. They have their own rules here. */
 const CONFLICTS: ReadonlySet<string> = new Set(["TermTied", "SecondPrimary", "TermForgotten"]);
@@ -103,10 +104,14 @@ function findPrimaries(site: Site, outputs: Outputs, sites: readonly Site[]): Pr
   throw new JudgeError(violations.map(({ rule, message }) => ({ rule, message: `${message} ${where}` })));
 }
 
-/** The pods of a primary in a new namespace are withheld, so they have no names either. */
 function judgeClients(site: Site, primaries: Truth["primaries"], outputs: Outputs): readonly Violation[] {
+  // The pods of a primary in a new namespace are withheld, so they have no names either.
   const hasAllPods = site.visible.every(({ isEmptied }) => isEmptied === "no");
-  return judge(site.truth(primaries), outputs).filter(({ rule }) => hasAllPods || rule !== "podNames");
+  // The released versions in these scenes are older than 0.13.0, so the slices of their standbys still have ports.
+  const isReleased = site.product !== TODAY;
+  return judge(site.truth(primaries), outputs)
+    .filter(({ rule }) => hasAllPods || rule !== "podNames")
+    .filter(({ rule }) => !isReleased || rule !== "panic");
 }
 
 function judgeOrdinary(site: Site, outputs: Outputs): readonly Violation[] {
