@@ -26,7 +26,7 @@ export function clustersetKey({ trustDomain, clusterset }: Clusterset): string {
   return `${trustDomain}/${clusterset}`;
 }
 
-/** Returns the contexts of other clusters that have the same id and the same clusterset name as `own`. */
+/** Returns the contexts of other clusters that have the same id, clusterset name and trust domain as `own`. */
 export function listClustersWithSameId(
   own: IdentifiedContext,
   all: readonly IdentifiedContext[],

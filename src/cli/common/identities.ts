@@ -29,7 +29,10 @@ export async function readIdentities(
 export function warnOfDuplicateIds({ output }: Session, all: readonly IdentifiedContext[]): void {
   const lines = all
     .flatMap((each) => findDuplicateId(each, all))
-    .map(({ code, message }) => `${MARKS.warning} ${code}: ${message}. See ${CLI_COMMAND} docs ${code}`);
+    .map(
+      ({ code, message }) =>
+        `${MARKS.warning} ${code}: ${message}. See ${CLI_COMMAND} docs DuplicateClusterId`,
+    );
   output.error(...new Set(lines));
 }
 

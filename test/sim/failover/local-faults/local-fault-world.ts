@@ -45,7 +45,10 @@ export class LocalFaultWorld implements AsyncDisposable {
   #unprovenFaultMs: number | undefined;
   /** The last time at which a service with a pod on the broken node had no working pod. */
   #serviceDownMs = -Infinity;
-  /** Whether a daemon started within `BLAMED_AGAIN_MS` after `#serviceDownMs`, when the node may not have been recorded as broken. */
+  /**
+   * Whether a daemon started less than `BLAMED_AGAIN_MS` after a service on the broken node last had no working pod. Such a daemon may
+   * find no record that the node is broken.
+   */
   #hasStartedWithoutFinding = false;
 
   constructor(seed: string, { isJudged = true } = {}) {
