@@ -250,3 +250,18 @@ for (const [what, nodes, disturb] of [
     await disturb(scene);
     await expectAtHome(scene, cart, 40_000);
   });
+
+test("a canary is no evidence against a repaired node, even if the daemon has restarted during its hold", async () => {
+  await using scene = await startScene({ cart: THREE.cart, api: podsOn(3, 1, 3, 4) });
+  const repair = scene.network.fail(onNodes(2));
+  await scene.run(15_000);
+  repair();
+  await scene.run(5_000);
+  scene.network.fail(among(THREE.cart));
+  await scene.restart();
+  await scene.run(120_000);
+  const pods = [...THREE.cart, ...podsOn(9, 4)];
+  scene.cluster.setPods(CART, pods);
+  await scene.run(ENDPOINT_MS);
+  await expectAtHome(scene, pods, 90_000);
+});
