@@ -36,12 +36,11 @@ test("an expired login shows the advice of its plugin", async (t) => {
   assert.doesNotMatch(await expectCommand("status", 3, /Run: cloud login/), /HTTP 500/);
 });
 
-test("a login plugin's error is shown even if it looks like a line of kubectl", async (t) => {
-  for (const prefix of ["error: ", "F0104 10:00:00.000000 7 cred.go:145] "]) {
+for (const prefix of ["error: ", "F0104 10:00:00.000000 7 cred.go:145] "])
+  test(`a login plugin's error is shown even if it begins with "${prefix}", like a line of kubectl`, async (t) => {
     usePlugin(t, `echo '${prefix}the session has expired' >&2; exit 1`);
     assert.doesNotMatch(await expectCommand("status", 3, /the session has expired/), /proxy_server/);
-  }
-});
+  });
 
 test("a kubeconfig that does not exist is reported as missing, unless it is one file of a list", async (t) => {
   const typo = `${folder}/typo.yaml`;
