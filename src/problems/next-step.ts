@@ -7,6 +7,7 @@ import {
   PARTLY_OPEN_HELP,
   PROBLEM_HELP,
   READY_NODE_HELP,
+  RELAYED_HELP,
   TERMINATING_HELP,
 } from "./problem-help.ts";
 import {
@@ -101,9 +102,11 @@ function helpOf({
   isLocal,
   mayBeIntended,
   isNamespaceTerminating,
+  isRelayed,
 }: Problem): (typeof PROBLEM_HELP)[ProblemCode] | undefined {
   if (drain) return DRAINED_HELP;
   if (isNamespaceTerminating) return TERMINATING_HELP;
+  if (isRelayed) return RELAYED_HELP;
   if (effect === "frozen") return FROZEN_HELP;
   if (hasReadyNode) return READY_NODE_HELP;
   if (isLocal && code === "EndpointsSilent") return LOCAL_SILENCE_HELP;

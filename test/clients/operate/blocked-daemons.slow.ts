@@ -134,7 +134,12 @@ test("the warning about the relayed data of a removed cluster ends when the rela
   west.daemon.kill("SIGKILL");
   await awaitCommand("status --context east", 1, /PeerSilent west: unreachable/);
   await kubectl.ok("--context east delete clustersetmember west");
-  await awaitCommand("status --context east", 1, /UntrustedAuthority north: It relays data of west/);
+  const relayed = /UntrustedAuthority north: It relays data of west/;
+  const advice = /Next, if the cluster whose data is relayed was removed, delete its ClusterSetMember/;
+  await awaitCommand("status --context east", 1, relayed, advice);
+  const { stdout: findings } = await causeway("check", "--contexts=east,north");
+  assert.match(findings, advice);
+  assert.doesNotMatch(findings, /causeway join --contexts east,north/);
   await kubectl.ok("--context north delete clustersetmember west");
   await eventually(async () => {
     const { stdout } = await causeway("status", "--context=east");
