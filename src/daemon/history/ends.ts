@@ -3,13 +3,12 @@ import type { HealthCheck } from "../../health/health-check.ts";
 import type { State } from "../../history/entry.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { MemberView } from "../../model/member.ts";
-import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { parseHostPort } from "../../model/network/host-port.ts";
 import { PATH_TEXTS } from "../../model/path.ts";
 import { kindOf, type Recovery } from "../../model/problems.ts";
 import type { Endpoint } from "../../model/record.ts";
 import type { Problem } from "../../problems/problem.ts";
-import { type Cause, causeOf, type Move } from "../../resolve/moves/causes.ts";
+import { LAPSED } from "../../resolve/moves/lapsed-findings.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import { type FailedPods, listFailedPods, type ObservedState, subjectOf } from "./states.ts";
 
@@ -31,11 +30,6 @@ interface Reason {
   readonly kind: string;
   readonly text: string;
 }
-
-const LAPSED = {
-  kind: "findingLapsed",
-  text: "the failed pods have not responded, but the check can no longer judge them",
-} as const;
 
 type Judge = (state: ObservedState, situation: Situation) => Reason | undefined;
 
@@ -160,21 +154,4 @@ function hasReadyEndpoint(table: Table, cluster: string, { service, node, addres
     const exporter = imported?.clusters.find((each) => each.cluster === cluster);
     return exporter?.endpoints.some(({ endpoint }) => endpoint.ready && isMeant(endpoint));
   });
-}
-
-/**
- * Corrects the causes of a traffic move back to local pods that have not recovered. The health check can stop reporting pods as failed
- * although they still do not respond (see `HealthCheck.hasLapsed`). The cause is then {@link LAPSED}, not a recovery.
- */
-export function withLapsedFindings(
-  move: Move,
-  service: ServiceName,
-  self: ClusterId,
-  health: HealthCheck,
-): Move {
-  const isLocalRecovery = ({ cluster, meaning }: Cause): boolean =>
-    cluster === self && meaning === "recovery";
-  if (!move.causes.some(isLocalRecovery) || !health.hasLapsed({ service })) return move;
-  const lapsed = causeOf(LAPSED.kind, `in ${self}, ${LAPSED.text}`, self);
-  return { ...move, causes: move.causes.map((cause) => (isLocalRecovery(cause) ? lapsed : cause)) };
 }

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import type { PathView } from "../../../src/model/path.ts";
+import { text } from "../../../src/text/json.ts";
 import { Network } from "../../health/network.ts";
 import { MEMBERS } from "../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, WEST } from "../../resolve/builders.ts";
@@ -70,6 +71,9 @@ for (const [what, result] of [
       const listRecoveries = async () =>
         (await linesWith(east, "✓")).filter((line) => !line.includes("NodePodsSilent"));
       assert.deepEqual(await listRecoveries(), []);
+      const events = east.api.keys("events").map((key) => text(east.api.get("events", key)!.message));
+      for (const event of events.filter((each) => each.startsWith("Traffic moved from west")))
+        assert.match(event, /the failed pods have not responded/);
       repair();
       await east.pass(120);
       assert.match(
