@@ -135,10 +135,11 @@ test("the warning about the relayed data of a removed cluster ends when the rela
   await awaitCommand("status --context east", 1, /PeerSilent west: unreachable/);
   await kubectl.ok("--context east delete clustersetmember west");
   const relayed = /UntrustedAuthority north: It relays data of west/;
-  const advice = /Next, if the cluster whose data is relayed was removed, delete its ClusterSetMember/;
+  const advice = /If you have removed it, delete its ClusterSetMember in all other clusters/;
   await awaitCommand("status --context east", 1, relayed, advice);
   const { stdout: findings } = await causeway("check", "--contexts=east,north");
   assert.match(findings, advice);
+  assert.match(findings, /causeway peers -o wide --context north/);
   assert.doesNotMatch(findings, /causeway join --contexts east,north/);
   await kubectl.ok("--context north delete clustersetmember west");
   await eventually(async () => {
