@@ -132,12 +132,24 @@ export function hasLapsed(
   { node, address }: Pick<Finding, "node" | "address">,
   groups: readonly Group[],
 ): boolean {
-  const isLapsed = (scope: Scope | undefined): boolean =>
-    scope?.wasBlamed === true && !peer.findings.has(scope);
-  if (node !== undefined) return isLapsed(peer.pods.byName.get(node));
+  if (node !== undefined) return isLapsed(peer, peer.pods.byName.get(node));
   return groups.some((group) => {
     const pods =
       group.peer === peer ? group.targets.filter((pod) => !address || formatHostPort(pod) === address) : [];
-    return pods.length > 0 && pods.every((pod) => [pod, pod.node, group].some(isLapsed));
+    return pods.length > 0 && pods.every((pod) => isPodLapsed(pod, group));
   });
+}
+
+/** Returns the IP addresses of the pods in these groups to which {@link hasLapsed} applies. */
+export function findLapsedAddresses(groups: readonly Group[]): ReadonlySet<string> {
+  const pods = groups.flatMap((group) => group.targets.filter((pod) => isPodLapsed(pod, group)));
+  return new Set(pods.map(({ host }) => host));
+}
+
+function isPodLapsed(pod: Target, group: Group): boolean {
+  return [pod, pod.node, group].some((scope) => isLapsed(group.peer, scope));
+}
+
+function isLapsed(peer: Peer, scope: Scope | undefined): boolean {
+  return scope?.wasBlamed === true && !peer.findings.has(scope);
 }

@@ -72,10 +72,16 @@ for (const [what, result] of [
         (await linesWith(east, "✓")).filter((line) => !line.includes("NodePodsSilent"));
       assert.deepEqual(await listRecoveries(), []);
       const events = east.api.keys("events").map((key) => text(east.api.get("events", key)!.message));
-      for (const event of events.filter((each) => each.startsWith("Traffic moved from west")))
-        assert.match(event, /the failed pods have not responded/);
+      const returns = events.filter((each) => each.startsWith("Traffic moved from west"));
+      // A short outage does not end the finding of a pod that refuses.
+      assert.equal(returns.length, result === "refused" && seconds === 6 ? 0 : 1);
+      for (const event of returns) assert.match(event, /the failed pods have not responded/);
+      // The failed pod is the only one of cart, and one of three of web.
+      assert.doesNotMatch(east.logged.join(""), /respond again/);
+      assert.equal(/but have not responded/.test(east.logged.join("")), returns.length > 0);
       repair();
       await east.pass(120);
+      assert.match(east.logged.join(""), /endpoints respond again/);
       assert.match(
         (await listRecoveries()).toSorted().join("\n"),
         /^✓ EndpointsUnreachable of east is over\n✓ shop\/cart: Traffic moved from west .*$/,

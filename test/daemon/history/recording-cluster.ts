@@ -1,3 +1,4 @@
+import { pino } from "pino";
 import { HistoryRecorder } from "../../../src/daemon/history/history-recorder.ts";
 import { entryLine } from "../../../src/history/history-text.ts";
 import type { HistoryQuery } from "../../../src/history/report.ts";
@@ -52,6 +53,8 @@ export class RecordingCluster implements AsyncDisposable {
   network: Network | undefined;
   /** The problems that only the leader has. */
   leaderProblems: readonly Problem[] = [];
+  /** The log lines about services, as JSON. */
+  readonly logged: string[] = [];
   readonly #processes = new Set<Process>();
   readonly #lease = { spec: { holderIdentity: 0 }, meta: { annotations: {} } };
   #leader: Process | undefined;
@@ -96,6 +99,7 @@ export class RecordingCluster implements AsyncDisposable {
       clock,
       random: seededRandom("history"),
       isLeader: false,
+      log: pino({}, { write: (line) => this.logged.push(line) }),
       ...(this.network && { network: this.network.options }),
     };
     const daemon = await SimulatedDaemon.start(options, ({ pipeline, kubernetes }) => {

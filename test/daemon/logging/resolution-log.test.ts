@@ -33,7 +33,7 @@ function cart(ready: Readonly<Record<string, number>>, hasPolicy = true): Import
   return resolve(states, { failover: wishes(hasPolicy ? { rules: {} } : {}) });
 }
 
-function open({ hasLapsed = false } = {}) {
+function open() {
   const lines: string[] = [];
   const written: string[] = [];
   const events: string[] = [];
@@ -47,7 +47,7 @@ function open({ hasLapsed = false } = {}) {
   const { signal } = new AbortController();
   const log = new ResolutionLog({
     self: EAST,
-    hasLapsed: () => hasLapsed,
+    health: () => ({ hasLapsed: () => false, findLapsedAddresses: () => new Set() }),
     groupedLog: new GroupedLog({ log: pino({ level: "info" }, { write }), clock, signal }),
     clock,
     shifts,
@@ -203,19 +203,3 @@ test("ResolutionLog names each of 1,000 services that fail over, with from, to a
     );
   }
 });
-
-for (const [hasLapsed, end] of [
-  [false, "info endpoints respond again east"],
-  [true, "info failed endpoints can no longer be checked east"],
-] as const)
-  test(`ResolutionLog logs "${end}" if failed local pods ${hasLapsed ? "are still silent" : "recover"}`, async () => {
-    const { change, clock, lines } = open({ hasLapsed });
-    const probe = { failures: 3, maxLeftOutRatio: 0.5 } as ProbeRules;
-    const east = makeState(EAST, {}, [makeEndpoint("10.1.0.1"), makeEndpoint("10.1.0.2")]);
-    for (const failed of [[], ["10.1.0.2"], []]) {
-      const failover = wishes({ rules: { probe }, unresponsiveEndpoints: () => atDefaultPort(failed) });
-      change(resolve([east], { failover }));
-      await clock.advance(2_000);
-    }
-    assert.deepEqual(lines, ["warn endpoints or their nodes do not respond east", end]);
-  });
