@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { createSocket } from "node:dgram";
+import { createSocket, type Socket } from "node:dgram";
 import { cpSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
@@ -26,16 +26,24 @@ function copyAsNextVersion(folder: string): string {
   return `${folder}/src/main.ts`;
 }
 
-/** Lets a daemon run for a fifth of the time, as a CPU limit does, until the result is disposed of. */
-function throttle({ daemon }: RunningCluster): Disposable {
+/**
+ * Lets a daemon run for about a fifth of the time, as a CPU limit does, until the result is disposed of.
+ * A CPU limit stops a process while it is busy, but on a fast machine a timer almost always stops it between two queries. So one stop in
+ * each cycle follows the first reply to `client`, while the daemon is still answering the other queries.
+ */
+function throttle({ daemon }: RunningCluster, client: Socket): Disposable {
+  const stop = () => daemon.kill("SIGSTOP");
   let tick = 0;
   const timer = setInterval(() => {
-    tick = (tick + 1) % 5;
-    daemon.kill(tick === 0 ? "SIGCONT" : "SIGSTOP");
+    tick = (tick + 1) % 10;
+    client.off("message", stop);
+    if (tick === 6) client.once("message", stop);
+    daemon.kill(tick < 2 || tick === 6 ? "SIGCONT" : "SIGSTOP");
   }, 10);
   return {
     [Symbol.dispose]() {
       clearInterval(timer);
+      client.off("message", stop);
       daemon.kill("SIGCONT");
     },
   };
@@ -75,6 +83,6 @@ test("a throttled daemon under load fires CausewayDnsSlow", async () => {
     for (let count = 0; count < 20; count += 1) socket.send(query, north.ports.dns, "127.0.0.1");
   }, 5);
   await expectAlerts();
-  using _limit = throttle(north);
+  using _limit = throttle(north, socket);
   await expectAlerts("north CausewayDnsSlow");
 });
