@@ -8,6 +8,8 @@ import { isOnPath } from "./requirements.ts";
 const INSTALL_TIMEOUT_MS = 10 * 60_000;
 /** The newest version in conda-forge when this was written. `--kubernetes` selects another one. */
 const DEFAULT_VERSION = "1.34";
+/** The versions of Kubernetes whose installation has failed in this process. Otherwise each of the five programs would try it again. */
+const failedVersions = new Set<string>();
 
 /**
  * Installs kube-apiserver, kube-controller-manager, kube-scheduler, kube-proxy and kubectl from conda-forge into the cache.
@@ -18,7 +20,7 @@ export async function installKubernetes(
   report: (text: string) => void,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  if (!isOnPath("micromamba")) return undefined;
+  if (!isOnPath("micromamba") || failedVersions.has(version)) return undefined;
   try {
     const folder = await cached(`conda-kubernetes-${version}`, async (into) => {
       report(`Installing Kubernetes ${version} from conda-forge. This is done once.`);
@@ -28,6 +30,7 @@ export async function installKubernetes(
     return join(folder, "bin");
   } catch (error) {
     if (!(error instanceof HarnessError)) throw error;
+    failedVersions.add(version);
     report(`Kubernetes ${version} cannot be installed from conda-forge: ${error.message}`);
     return undefined;
   }
