@@ -28,6 +28,8 @@ const TICK_MS = 500;
 const LISTED_MS = 2_000;
 /** The daemon has tried all pods, and the last activity has had its effects. */
 const CALM_MS = 20_000;
+/** For this time after its start, the description of the situation mentions an outage of the leader's node. */
+const RECENT_OUTAGE_MS = 60_000;
 const SERVICES = [CART, ...["blog/web", "bank/api", "shop/search"].map(parseServiceName)];
 const HOST_SERVICE = parseServiceName("edge/ingress");
 const PORTS: readonly PodPort[] = [
@@ -55,6 +57,10 @@ export class HarmlessWorld implements AsyncDisposable {
   readonly #dueMs = new Map<Activity, number>();
   /** The pods of each workload, as the EndpointSlices list them. */
   readonly #published = new Map<Workload, string>();
+  /** When the leader's node was last cut off. */
+  #cutOffMs = -Infinity;
+  /** Whether a daemon has started since a node began to look failed. That daemon may have restored a finding. */
+  #mayHaveRestored = false;
 
   constructor(seed: string, { isJudged = true } = {}) {
     const [random, clock] = [seededRandom(seed), this.#clock];
@@ -155,6 +161,8 @@ export class HarmlessWorld implements AsyncDisposable {
 
   #note(step: string): void {
     this.steps.push(`${this.#clock.now() / 1_000} s: ${step}`);
+    if (step.includes(" is cut off ")) this.#cutOffMs = this.#clock.now();
+    if (/^(the daemon restarts|a follower starts) /.test(step)) this.#mayHaveRestored = true;
   }
 
   #textOf({ service, pods, hasElection, blockedResult }: Workload): string {
@@ -178,7 +186,10 @@ export class HarmlessWorld implements AsyncDisposable {
     const elections = this.#workloads.all
       .filter(({ hasElection }) => hasElection)
       .map(({ service }) => `; ${service} has an election`);
-    return `in east: ${isSilent ? "some pods are silent for a daemon" : "no trouble"}${limit}${untried}${elections.join("")}; ${this.steps.at(-1)}`;
+    const restored = this.#mayHaveRestored ? "; a daemon has started while a node looked failed" : "";
+    const isAfterOutage = this.#clock.now() < this.#cutOffMs + RECENT_OUTAGE_MS;
+    const outage = isAfterOutage ? "; the leader's node was cut off in the last minute" : "";
+    return `in east: ${isSilent ? "some pods are silent for a daemon" : "no trouble"}${limit}${untried}${elections.join("")}${restored}${outage}; ${this.steps.at(-1)}`;
   }
 
   async #run(forMs: number): Promise<void> {
@@ -194,6 +205,7 @@ export class HarmlessWorld implements AsyncDisposable {
       this.#replicas.sendLog();
       await this.#clock.advance(TICK_MS);
       this.#limits.update();
+      this.#mayHaveRestored &&= this.#limits.isAnyNodeExcused;
       if (this.#isJudged) this.#check();
     }
   }
