@@ -46,7 +46,7 @@ export interface Problem {
   readonly mayBeIntended?: boolean;
   /** The namespace of the service is being deleted, so it cannot be created yet. */
   readonly isNamespaceTerminating?: boolean;
-  /** For an untrusted CA: it is the CA of a third cluster, whose data the peer relays. */
+  /** Set if the untrusted CA belongs to a third cluster whose data the peer relays. */
   readonly isRelayed?: boolean;
 }
 

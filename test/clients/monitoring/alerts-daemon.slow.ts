@@ -28,8 +28,8 @@ function copyAsNextVersion(folder: string): string {
 
 /**
  * Lets a daemon run for about a fifth of the time, as a CPU limit does, until the result is disposed of.
- * A CPU limit stops a process while it is busy, but on a fast machine a timer almost always stops it between two queries. So one stop in
- * each cycle follows the first reply to `client`, while the daemon is still answering the other queries.
+ * A CPU limit stops a process while it is busy, but on a fast machine a timer almost always stops it between two queries. So once per
+ * cycle, this function stops the daemon right after its first reply to `client`, while it is still answering the other queries.
  */
 function throttle({ daemon }: RunningCluster, client: Socket): Disposable {
   const stop = () => daemon.kill("SIGSTOP");
