@@ -140,7 +140,7 @@ export function hasLapsed(
   });
 }
 
-/** Returns the IP addresses of the pods in these groups to which {@link hasLapsed} applies. */
+/** Returns the IP addresses of the pods that no longer count as failed, although they have not responded again. */
 export function findLapsedAddresses(groups: readonly Group[]): ReadonlySet<string> {
   const pods = groups.flatMap((group) => group.targets.filter((pod) => isPodLapsed(pod, group)));
   return new Set(pods.map(({ host }) => host));

@@ -14,7 +14,7 @@ export function isRecoveryOf(self: ClusterId, { cluster, meaning }: Cause): bool
   return cluster === self && meaning === "recovery";
 }
 
-/** Replaces each recovery of this cluster's pods with {@link LAPSED}. */
+/** Replaces each cause that says that the local pods have recovered with one that says that they have not responded. */
 export function withLapsedFindings(causes: readonly Cause[], self: ClusterId): readonly Cause[] {
   const lapsed = causeOf(LAPSED.kind, `in ${self}, ${LAPSED.text}`, self);
   return causes.map((cause) => (isRecoveryOf(self, cause) ? lapsed : cause));
