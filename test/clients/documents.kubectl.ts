@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { after, before, describe, test } from "node:test";
 import { PROJECT } from "../../deploy/release/project.ts";
 import type { Demo } from "../../src/demo/demo.ts";
-import { untilReady } from "../../src/demo/ready.ts";
 import { walkthrough } from "../../src/demo/walkthrough.ts";
+import { untilStarted } from "../daemon/demo-clusters.ts";
 import { eventually } from "../support/eventually.ts";
 import { followPage } from "../support/samples.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
@@ -39,7 +39,7 @@ for (const replicas of [1, 2])
         replicas,
         hasLinks: true,
       });
-      await untilReady(demo, new AbortController().signal);
+      await untilStarted(demo);
     });
     after(async () => {
       await demo[Symbol.asyncDispose]();
@@ -95,7 +95,7 @@ for (const pages of READINGS)
     const kubectl = await findKubectl();
     const options = { folder: `${folder.path}/.causeway`, hasLinks: true };
     await using demo = await startDemoOnFreePorts(FIRST_PORT_BASE, options);
-    await untilReady(demo, new AbortController().signal);
+    await untilStarted(demo);
     await untilUndisturbed(demo);
     const setup = `${EXPORT_KUBECONFIG}${EXPORT_PROXY}export PATH="${PROJECT}src/cli:$PATH"\n`;
     // The demo runs already, and `followPage` waits for each sample.

@@ -6,7 +6,7 @@ import ipaddr from "ipaddr.js";
 import { parse } from "yaml";
 import { PROJECT } from "../../deploy/release/project.ts";
 import type { Demo } from "../../src/demo/demo.ts";
-import { untilReady } from "../../src/demo/ready.ts";
+import { untilStarted } from "../daemon/demo-clusters.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
 import { allYamlOf, commandsOf, runInShell } from "./documents.ts";
 import { findKubectl } from "./kubectl.ts";
@@ -20,7 +20,7 @@ let kubectl: string;
 before(async () => {
   kubectl = await findKubectl();
   demo = await startDemoOnFreePorts(FIRST_PORT_BASE, { folder: `${folder}/.causeway` });
-  await untilReady(demo, new AbortController().signal);
+  await untilStarted(demo);
   await untilUndisturbed(demo);
 });
 after(async () => {

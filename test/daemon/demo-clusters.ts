@@ -7,6 +7,7 @@ import { demoClusters } from "../../src/demo/clusters.ts";
 import type { ExtraSettings } from "../../src/demo/daemon-config.ts";
 import type { Demo, DemoOptions, RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
+import { untilReady } from "../../src/demo/ready.ts";
 import { type Query, queryDns } from "../../src/dns/dns-client.ts";
 import type { buildStatus } from "../../src/http/status/status.ts";
 import { messageOf } from "../../src/model/errors.ts";
@@ -94,6 +95,18 @@ export async function ready(cluster: RunningCluster): Promise<void> {
     const log = readFileSync(cluster.logFile, "utf8").split("\n").slice(-SHOWN_LOG_LINES).join("\n");
     throw new Error(`${messageOf(cause)}\n${cluster.logFile}:\n${log}`, { cause });
   }
+}
+
+/**
+ * Waits until the demo is ready, and each daemon has reached all configured addresses of its peers. A daemon that starts before a
+ * peer reports PeerNotFound until its own next attempt, even if that peer has already connected.
+ */
+export async function untilStarted(demo: Demo): Promise<void> {
+  await untilReady(demo, new AbortController().signal);
+  for (const replica of demo.clusters.flatMap((cluster) => [cluster, ...cluster.others]))
+    await eventually(`${replica.id} has reached all addresses of its peers`, async () =>
+      (await status(replica)).seeds.every(({ cluster }) => cluster !== undefined),
+    );
 }
 
 export async function crashAndRestart(cluster: RunningCluster, whileDown?: () => void): Promise<void> {

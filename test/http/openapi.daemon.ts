@@ -2,9 +2,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
-import { untilReady } from "../../src/demo/ready.ts";
 import { untilUndisturbed } from "../clients/operate/demo.ts";
-import { openDemoClusters } from "../daemon/demo-clusters.ts";
+import { openDemoClusters, untilStarted } from "../daemon/demo-clusters.ts";
 import { differences, readOpenApi } from "./openapi.ts";
 
 const REFERENCE = new URL("../../deploy/manual/reference/", import.meta.url);
@@ -35,7 +34,7 @@ const REQUESTS: readonly (readonly [route: string, path: string, status: number]
 const { paths } = readOpenApi();
 const clusters = await openDemoClusters([], { xdsPortOf: () => 0 });
 after(() => clusters[Symbol.asyncDispose]());
-await untilReady(clusters.demo, new AbortController().signal);
+await untilStarted(clusters.demo);
 await untilUndisturbed(clusters.demo);
 const origin = `http://${DEMO_HOST}:${clusters.of("east").ports.http}`;
 

@@ -2,8 +2,7 @@ import { mkdtempDisposableSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname } from "node:path";
 import type { Demo, DemoOptions, RunningCluster } from "../../../src/demo/demo.ts";
-import { untilReady } from "../../../src/demo/ready.ts";
-import { exportService } from "../../daemon/demo-clusters.ts";
+import { exportService, untilStarted } from "../../daemon/demo-clusters.ts";
 import { startDemoOnFreePorts } from "../../support/start-demo.ts";
 import { findKubectl, Kubectl } from "../kubectl.ts";
 
@@ -29,7 +28,7 @@ export async function openShop(options: Pick<DemoOptions, "replicas" | "programO
   const [east, west, north] = demo.clusters as [RunningCluster, RunningCluster, RunningCluster];
   exportService(east, "orders");
   exportService(west, "db");
-  await untilReady(demo, new AbortController().signal);
+  await untilStarted(demo);
   process.env.KUBECONFIG = demo.kubeconfig;
   process.env.KUBECACHEDIR = `${folder}/cache`;
   process.env.PATH = dirname(program) + delimiter + process.env.PATH;

@@ -3,8 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { after } from "node:test";
 import type { Demo, DemoOptions } from "../../../src/demo/demo.ts";
-import { untilReady } from "../../../src/demo/ready.ts";
-import { status } from "../../daemon/demo-clusters.ts";
+import { status, untilStarted } from "../../daemon/demo-clusters.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startDemoOnFreePorts } from "../../support/start-demo.ts";
 import { findKubectl, Kubectl } from "../kubectl.ts";
@@ -28,7 +27,7 @@ export async function useDemo(
     KUBECACHEDIR: `${folder}/cache`,
     PATH: `${dirname(program)}:${process.env.PATH}`,
   });
-  await untilReady(demo, new AbortController().signal);
+  await untilStarted(demo);
   await untilUndisturbed(demo);
   return { demo, folder, kubectl: new Kubectl(program, demo.kubeconfig, folder) };
 }
