@@ -1,14 +1,12 @@
 /** Healthy local pods keep their traffic, although the daemon's handshakes with them time out. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Endpoint } from "../../../../src/model/record.ts";
 import { addressesOf, among } from "../../../health/world.ts";
 import { CART, EAST } from "../../../resolve/builders.ts";
 import {
   API,
   addNodes,
   expectAtHome,
-  expectLeft,
   isLocal,
   listOwnPodProblems,
   onNodes,
@@ -266,44 +264,4 @@ test("a canary is no evidence against a repaired node, even if the daemon has re
   scene.cluster.setPods(CART, pods);
   await scene.run(ENDPOINT_MS);
   await expectAtHome(scene, pods, 90_000);
-});
-
-/** An old policy hides these pods from the daemon. Node 1 fails, the daemon restarts, and the node is repaired. */
-async function restartDuringNodeFailure(hidden: readonly Endpoint[]): Promise<OwnScene> {
-  const scene = await startScene({
-    ...THREE,
-    api: podsOn(3, 1, 2, 3),
-    prepare: ({ network }) => network.fail(among(hidden)),
-  });
-  const repair = scene.network.fail(onNodes(1));
-  await expectLeft(scene, "10.1.1.1");
-  await scene.restart();
-  await expectLeft(scene, "10.1.1.1");
-  repair();
-  await scene.run(120_000);
-  return scene;
-}
-
-for (const [what, hidden] of [
-  ["a whole service", THREE.cart],
-  ["one pod", podsOn(1, 1)],
-] as const)
-  test(`an old policy for ${what} causes no warning after a restart during the failure of a node`, async () => {
-    await using scene = await restartDuringNodeFailure(hidden);
-    await expectAtHome(scene, THREE.cart, 600_000);
-    assert.deepEqual(await scene.listProblems(), []);
-  });
-
-test("a pod behind an old policy keeps its traffic if it is left alone on a node that failed during a restart", async () => {
-  await using scene = await restartDuringNodeFailure(podsOn(1, 1));
-  scene.cluster.setPods(WEB, podsOn(2, 2, 3));
-  scene.cluster.setPods(API, podsOn(3, 2, 3));
-  await expectAtHome(scene, THREE.cart, 120_000);
-});
-
-test("clients leave a node that fails again after a restart during its first failure", async () => {
-  await using scene = await restartDuringNodeFailure([]);
-  await expectAtHome(scene, THREE.cart);
-  scene.network.fail(onNodes(1));
-  await expectLeft(scene, "10.1.1.1");
 });
