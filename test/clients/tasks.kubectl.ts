@@ -6,9 +6,11 @@ import ipaddr from "ipaddr.js";
 import { parse } from "yaml";
 import { PROJECT } from "../../deploy/release/project.ts";
 import type { Demo } from "../../src/demo/demo.ts";
+import { readManifests } from "../../src/setup/deploy-files.ts";
 import { untilStarted } from "../daemon/demo-clusters.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
 import { allYamlOf, commandsOf, runInShell } from "./documents.ts";
+import { readManual } from "./install/manual.ts";
 import { findKubectl } from "./kubectl.ts";
 import { untilUndisturbed } from "./operate/demo.ts";
 
@@ -55,6 +57,22 @@ test("the policy and the promotion of databases.md have the results that they wa
   const policy = commandsOf(page, "## Fail over by a policy");
   const commands = policy + FAIL_OVER_AND_BACK + commandsOf(page, "## Promote a primary");
   assert.match(await run(commands), /condition met/);
+});
+
+test("the load balancer for etcd's peer port in databases.md is internal and restricted from its first write", async () => {
+  const commands = commandsOf(
+    readManual("topics/databases", "StatefulSets across clusters"),
+    "## Across networks",
+  );
+  await run(`kubectl --context east create namespace db\n${commands}`);
+  const { metadata, spec } = JSON.parse(
+    await run("kubectl --context east -n db get service etcd-0-east -o json"),
+  );
+  const [internal] = readManifests("components/internal/service.yaml");
+  assert.partialDeepStrictEqual(metadata.annotations, internal!.metadata.annotations);
+  assert.partialDeepStrictEqual(spec, { type: "LoadBalancer", loadBalancerSourceRanges: ["192.168.0.0/24"] });
+  assert.deepEqual(commands.match(/kubectl .*/g), ["kubectl --context east -n db apply -f - <<'END'"]);
+  await run("kubectl --context east -n db delete serviceexport,service etcd-0-east");
 });
 
 test("the API accepts the drains that commands.md sets with kubectl", async () => {
