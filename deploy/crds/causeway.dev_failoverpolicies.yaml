@@ -406,7 +406,7 @@ spec:
                       default: 300
                       minimum: 0
                       maximum: 86400
-                    # The schema has no default, because daemons up to 0.4.0 refuse a policy with this field.
+                    # The daemon applies the default, so that stored policies stay unchanged.
                     returnSeconds:
                       description: >-
                         If a tier recovers with fewer pods, its missing pods gradually stop counting over this many

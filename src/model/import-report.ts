@@ -43,7 +43,7 @@ export interface ImportException {
   readonly detail: string;
 }
 
-/** The detail of `NamespaceMissing` while the namespace is being deleted. Versions up to 0.8.0 would not know a new reason. */
+/** The detail of `NamespaceMissing` while the namespace is being deleted. */
 export const TERMINATING_DETAIL = "the namespace is being deleted";
 
 export const MAX_DETAIL_LENGTH = 400;

@@ -7,7 +7,7 @@ export const MAX_ENDPOINTS_PER_SERVICE = 10_000;
 export const MAX_ENDPOINTS_PER_ADDRESS = 32;
 /** Maximum distinct port lists among the endpoints. Each list needs separate EndpointSlices in every importing cluster. */
 export const MAX_PORT_LISTS_PER_SERVICE = 64;
-/** This limit cannot be raised: older versions of the daemon refuse records with more ports. */
+/** This limit is part of the protocol: peers refuse records with more ports. */
 export const MAX_PORTS_PER_SERVICE = 100;
 export const MAX_EXTERNAL_ADDRESSES = 16;
 /** Maximum number of exported labels, and of exported annotations. */

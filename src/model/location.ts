@@ -2,11 +2,11 @@
 export interface Location {
   /** The setting `region`. */
   readonly region: string;
-  /** The region in the labels of its nodes. Versions up to 0.4.0 do not report it. */
+  /** The region in the labels of its nodes. */
   readonly nodeRegion?: string;
   /**
    * The regions of its nodes, if they are in several and the setting is empty. `nodeRegion` is then the last one on which they
-   * agreed. Only warnings use this, and versions up to 0.6.0 do not report it.
+   * agreed. Only warnings use this.
    */
   readonly mixedRegions?: readonly string[];
   /** The setting `zone`, or the zone of its nodes if they have had only one during the last day. */

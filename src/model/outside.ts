@@ -44,7 +44,7 @@ export function outsideTargetOf({ annotations }: ServiceRecord): OutsideTarget |
   return isOutsideTarget(value) ? value : undefined;
 }
 
-/** Accepts any case. Records have the exact value, because older importers need it. */
+/** Accepts any case. Records have the exact value, because importers accept no other spelling. */
 export function parseOutsideTarget(text: string): OutsideTarget | undefined {
   return OUTSIDE_TARGETS.find((target) => target.toLowerCase() === text.trim().toLowerCase());
 }

@@ -20,7 +20,7 @@ export interface LogQuota {
   readonly records: number;
   readonly sizeBytes: number;
   /**
-   * Maximum number of tombstones (markers of deleted records). Above it, all are removed. Peers with an older version then
+   * Maximum number of tombstones (markers of deleted records). Above it, all are removed. Peers with an older state of the log then
    * cannot receive a delta, and must compare hash trees.
    */
   readonly tombstones: number;

@@ -151,7 +151,7 @@ export class OriginServices {
   ): RecordRefusal | undefined {
     const decoded = this.#decodeService(service, record);
     if (entry.service === undefined) {
-      // Only older versions publish too many services. A restart of this daemon must not remove one that is in use.
+      // An origin may publish more services than the quota. A restart of this daemon must not remove one that is in use.
       if (this.#serviceCount >= this.#quota.services && !this.restored?.has(service))
         return overQuota(`service ${service}`, this.#quota.services, "services");
       this.#serviceCount += 1;

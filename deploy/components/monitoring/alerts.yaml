@@ -30,7 +30,7 @@ spec:
     - name: causeway
       rules:
         # One series for each service that causeway_service_state names. After `or`, these are subtracted from each replica's counts,
-        # which gives one series for the rest: the gauge has at most 500 series, and older daemons lack it.
+        # which gives one series for the rest: the gauge has at most 500 series.
         - record: causeway:state:current
           expr: |
             max by (cluster, state, code, peer, service_namespace, service_name) (causeway_service_state{state!~"drained|moved"})

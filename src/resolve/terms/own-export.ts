@@ -28,8 +28,7 @@ export function withNamespace(
 /**
  * Marks an export that clients must not use. There are two cases:
  * - The export was a standby, and its cluster has lost the stored terms.
- * - The export is the primary, but its namespace was recreated, so its data may be gone. Its endpoints are removed too, because importers
- *   of older versions do not read the mark.
+ * - The export is the primary, but its namespace was recreated, so its data may be gone. Its endpoints are removed too.
  * @param wasStandby whether the status of the ServiceExport shows it as a standby
  */
 export function markUnusable(

@@ -321,7 +321,7 @@ function concat(endpoints: readonly PlacedEndpoint[]): Uint8Array {
   return Buffer.concat(endpoints.map(({ address }) => address));
 }
 
-/** Sorts by address, then ready endpoints first: older daemon versions use only the first endpoint of each address. */
+/** Sorts by address, then ready endpoints first: the wire format puts the first endpoint of each address into the main columns. */
 function byAddress(a: PlacedEndpoint, b: PlacedEndpoint): number {
   const order = a.address.length - b.address.length || Buffer.compare(a.address, b.address);
   if (order !== 0) return order;
