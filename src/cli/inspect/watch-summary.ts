@@ -7,7 +7,6 @@ import {
   listNotes,
   type Peer,
   type Problem,
-  pathOf,
   type StatusReport,
 } from "./status-report.ts";
 
@@ -30,7 +29,7 @@ interface ClusterSummary {
 }
 
 interface PeerSummary extends Pick<Peer, "cluster" | "verdict" | "services" | "version"> {
-  readonly path: ReturnType<typeof pathOf>["state"];
+  readonly path: Peer["path"]["state"];
 }
 
 /** `status --watch` prints the status again if this summary changes for any context. */
@@ -60,5 +59,5 @@ export function summarizeForWatch(
 
 function summarizePeer(peer: Peer): PeerSummary {
   const { cluster, verdict, services, version } = peer;
-  return { cluster, verdict, services, version, path: pathOf(peer).state };
+  return { cluster, verdict, services, version, path: peer.path.state };
 }

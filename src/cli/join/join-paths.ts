@@ -7,7 +7,7 @@ import type { Member } from "../../setup/members.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
 import { findReplicas } from "../common/replicas.ts";
 import { oneLine, type Session } from "../common/session.ts";
-import { daemonTimeMs, pathOf } from "../inspect/status-report.ts";
+import { daemonTimeMs } from "../inspect/status-report.ts";
 import { type Direction, directionLines } from "./direction-lines.ts";
 
 interface Cluster {
@@ -135,9 +135,9 @@ function judgeReplica(
   { peers, sinceMs }: ReplicaView,
 ): { readonly state: JoinedPath["state"]; readonly text: string } {
   const peer = peers.find(({ cluster }) => cluster === to);
-  const { state, message = UNKNOWN_ADDRESSES } = peer ? pathOf(peer) : {};
+  const { state, message = UNKNOWN_ADDRESSES } = peer?.path ?? {};
   if (state === "notChecked" && message !== UNKNOWN_ADDRESSES) return { state, text: message };
-  const tried = peer?.path?.tried ?? [];
+  const tried = peer?.path.tried ?? [];
   // A path keeps the state `working` for some seconds after its addresses have changed.
   const reached = tried.find(
     ({ service, error, at = "" }) => !service && !error && Date.parse(at) >= sinceMs,

@@ -5,6 +5,7 @@ import { findSeparateGroups } from "../../../src/cli/inspect/separate-groups.ts"
 import { buildOverview } from "../../../src/http/page/overview.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
 import type { NeverConnectedFacts, StatusFacts } from "../../../src/problems/facts.ts";
+import { describeWriteOutage } from "../../../src/problems/unwritten-text.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { facts, member, NOW_MS } from "../../http/facts.ts";
 import { CART, EAST, makeEndpoint, makeState, resolve, silentFor, WEST } from "../../resolve/builders.ts";
@@ -21,13 +22,14 @@ const ADDRESS = "west.example:7300";
 const DIAL_ERROR = { address: ADDRESS, message: "no response within 5000 ms", atMs: NOW_MS };
 const FIRST_PAGE = { search: "", offset: 0, limit: 10 };
 
-/** Returns a cluster with a fake daemon. As in older versions, the daemon's `/explain` does not report that writes fail. */
 function daemonWith(read: () => Partial<StatusFacts>): Promise<FakeCluster> {
+  const status = () => facts({ imports: [{ imported: IMPORTED }], ...read() });
+  const explainCart = () => {
+    const unwritten = describeWriteOutage(buildStatus(status()).problems);
+    return { ...explain(IMPORTED), ...(unwritten && { unwritten }) };
+  };
   return fakeCluster({
-    leader: {
-      status: () => facts({ imports: [{ imported: IMPORTED }], ...read() }),
-      explain: (service) => (service === CART ? explain(IMPORTED) : undefined),
-    },
+    leader: { status, explain: (service) => (service === CART ? explainCart() : undefined) },
   });
 }
 

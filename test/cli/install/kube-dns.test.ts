@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { VERSION } from "../../../src/daemon/version.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
 import type { KubeObject } from "../../../src/setup/object-types.ts";
 import { facts } from "../../http/facts.ts";
@@ -22,6 +23,7 @@ const CHECK = "check --only=dns";
 const CORP = { "corp.example": ["10.0.0.2:5353"] };
 const STUBS = { ...CORP, "clusterset.local": [DAEMON] };
 const DAEMON_LABELS = { "app.kubernetes.io/name": "causeway" };
+const AKS_LOCAL_DNS = "169.254.10.10";
 const FORMER = "10.96.0.5";
 const NOTICE = "with kube-dns, most lookups … NodeLocal DNSCache prevents that";
 const BEHIND_CACHE = [
@@ -37,12 +39,21 @@ function clusterWith(t: TestContext, objects: readonly KubeObject[]): MemoryClus
 }
 
 /** Sets what `/status` reports about the test queries that the daemon sends through the cluster's DNS server. */
-function setForwarding(east: MemoryCluster, resolver: string, state: "verified" | "broken"): void {
+function setForwarding(
+  east: MemoryCluster,
+  resolver: string,
+  state: "verified" | "broken",
+  version = VERSION,
+): void {
   const reason = state === "broken" ? "timeout" : "";
   const forwarding = [{ zone: "clusterset.local", state, servers: [`${resolver}:53`], reason }];
   const status = buildStatus(facts());
   east.put("Pod/leader", { spec: readyPod("leader").spec, metadata: { labels: DAEMON_LABELS } });
-  east.responses.set("/status", { ...status, dns: { ...status.dns, forwarding } });
+  east.responses.set("/status", {
+    ...status,
+    self: { ...status.self, version },
+    dns: { ...status.dns, forwarding },
+  });
 }
 
 function setStubDomains(east: MemoryCluster, value: object | string): void {
@@ -171,4 +182,10 @@ test("check reports an invalid Corefile although CoreDNS still forwards with the
   const east = clusterWith(t, coreDns(`${mainBlock()}}`));
   setForwarding(east, CLUSTER_DNS, "verified");
   await east.expect(CHECK, 1, "…", "The Corefile of ConfigMap kube-system/coredns, … is invalid …", "…");
+});
+
+test("install reads which DNS server the pods use from a daemon of an unsupported version", async (t) => {
+  const east = clusterWith(t, coreDns(mainBlock()));
+  setForwarding(east, AKS_LOCAL_DNS, "broken", "0.5.0");
+  await east.expect(INSTALL, 0, "…", "! …LocalDNS…", "…");
 });

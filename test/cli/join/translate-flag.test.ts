@@ -1,12 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkTranslations, parseTranslateFlags } from "../../../src/cli/join/translate-flag.ts";
-import { MEMBERS, memberOf } from "../../../src/setup/members.ts";
+import { memberOf } from "../../../src/setup/members.ts";
 import type { Reply } from "../common/fake-api.ts";
 import { apiWith } from "../common/fake-api.ts";
 
 const REPLIES = {
-  [MEMBERS]: { spec: { translatedRanges: {} } },
   servicecidrs: { items: [{ spec: { cidrs: ["10.43.0.0/16"] } }] },
   nodes: { items: [{ status: { addresses: [{ address: "192.168.0.7" }, { address: "node-1" }] } }] },
 };
@@ -96,10 +95,6 @@ test("checkTranslations refuses a range that a cluster already uses, and names i
     await assert.rejects(check([`east:10.42.0.0/16=${to}`, west]), message);
 });
 
-test("checkTranslations refuses an unknown cluster, and a CRD that would drop the field", async () => {
+test("checkTranslations refuses an unknown cluster", async () => {
   await assert.rejects(check(["est:none"]), /one of the cluster ids east, west, north: got "est"/);
-  await assert.rejects(
-    check(["east:10.42.0.0/16=10.201.0.0/16"], { [MEMBERS]: { spec: { grants: {} } } }),
-    /0\.4\.0 or newer in context "west"/,
-  );
 });

@@ -11,7 +11,12 @@ function concludeInEast(reached: Readonly<Record<string, string | undefined>>): 
     if (names === undefined) return { context, peers: [] };
     const peers = CLUSTERS.filter((cluster) => cluster !== context).map((cluster) => {
       const verdict = names.includes(cluster) ? "connected" : "unreachable";
-      return { cluster, verdict, rttMs: undefined, path: undefined } as const;
+      return {
+        cluster,
+        verdict,
+        rttMs: undefined,
+        path: { state: "notChecked", message: "", tried: [] as never[] },
+      } as const;
     });
     return { context, cluster: context, peers };
   });

@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { OLDEST_SUPPORTED } from "../../../src/model/supported-versions.ts";
+import { facts } from "../../http/facts.ts";
+import { expectCommand } from "./expect-command.ts";
+import { type FakeCluster, fakeCluster } from "./fake-cluster.ts";
+
+const REFUSAL = /runs version 0\.12\.0, and this command needs [\d.]+ or newer: upgrade the daemon/;
+
+function daemonOf(version: string): Promise<FakeCluster> {
+  return fakeCluster({ leader: { status: () => facts({ self: { ...facts().self, version } }) } });
+}
+
+for (const command of [
+  "status",
+  "peers",
+  "services",
+  "explain shop/cart",
+  "history",
+  "trace shop/cart",
+  "whatif west",
+  "drain west",
+  "pause",
+  "promote shop/cart --to east",
+])
+  test(`${command} refuses a daemon before the last release, names the next step and changes nothing`, async () => {
+    await using cluster = await daemonOf("0.12.0");
+    await expectCommand(command, 3, REFUSAL);
+    assert.deepEqual(
+      cluster.requests().filter((line) => /\b(POST|PUT|PATCH|DELETE)\b/.test(line)),
+      [],
+    );
+  });
+
+test("whatif accepts a daemon of the last release", async () => {
+  await using _ = await daemonOf(OLDEST_SUPPORTED);
+  await expectCommand("whatif west", 0);
+});
