@@ -10,6 +10,7 @@ import { CLI_COMMAND } from "../../../src/config/command-names.ts";
 import type { ApiRequest } from "../../../src/kubernetes/client/client.ts";
 import type { ApiResponse } from "../../../src/kubernetes/client/response.ts";
 import { DaemonError } from "../../../src/model/errors.ts";
+import { isUnsupported } from "../../../src/model/supported-versions.ts";
 import { AS_METADATA, AS_TABLE } from "../../../src/setup/object-api.ts";
 import type { KubeObject } from "../../../src/setup/object-types.ts";
 import { fields, text } from "../../../src/text/json.ts";
@@ -50,7 +51,13 @@ export class MemoryCluster extends MemoryObjects {
       this.#kubectl(args, input),
     );
     mock.method(KubectlTransport.prototype, "request", async (request: ApiRequest) => this.#request(request));
-    mock.method(DaemonClient.prototype, "status", async () => this.#respond("/status"));
+    mock.method(DaemonClient.prototype, "statusOfAnyVersion", async () => this.#respond("/status"));
+    mock.method(DaemonClient.prototype, "status", async () => {
+      const status = this.#respond("/status");
+      return isUnsupported(text(fields(fields(status).self).version))
+        ? fail("The daemon is too old")
+        : status;
+    });
     mock.method(DaemonClient.prototype, "get", async (path: string) => ({
       status: 200,
       body: JSON.stringify(this.#respond(path)),
