@@ -19,8 +19,12 @@ export const RELEASES = [
   "1130928e",
   "51c547d4",
   "b7a5c1d8",
+  "dfb867d0",
 ] as const;
 export type Release = (typeof RELEASES)[number];
+
+/** The only release whose programs the tests run. Of the others, they read recorded files. */
+export const LAST_RELEASE: Release = RELEASES.at(-1)!;
 
 /**
  * Returns the first and the last of these releases, so that a slow test does not take longer with each release. With the variable
@@ -56,6 +60,9 @@ export const RELEASES_WITH_HISTORY: readonly Release[] = RELEASES.slice(10);
 
 /** These releases have the file `local-findings.json`. */
 export const RELEASES_WITH_LOCAL_FINDINGS: readonly Release[] = RELEASES.slice(11);
+
+/** In the stored state of these releases, the slices of the standby of ledger have no ports. */
+export const RELEASES_WITH_PORTLESS_SLICES: readonly Release[] = RELEASES.slice(13);
 
 /** The settings `outside` with which {@link RELEASES_WITH_ZONES} were recorded. */
 export const RECORDED_OUTSIDE = {
