@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { exitOnBrokenPipe } from "../../../src/demo/broken-pipe.ts";
 import { messageOf } from "../../../src/model/errors.ts";
-import { RELEASES } from "../../released/released.ts";
+import { LAST_RELEASE } from "../../released/released.ts";
 import type { Comparison } from "./against/differences.ts";
 import { listIntended } from "./against/intended.ts";
 import { compareSceneFile } from "./against/scene-file.ts";
@@ -140,7 +140,7 @@ function readOptions(): Options | undefined {
   const count = values.seed === undefined ? integer("--seeds", values.seeds ?? "200") : 1;
   const jobs = Math.max(Math.min(integer("--jobs", values.jobs ?? "2"), count), 1);
   const { scene } = values;
-  const against = values.against === "last" ? RELEASES.at(-1) : values.against;
+  const against = values.against === "last" ? LAST_RELEASE : values.against;
   const world = values.world as WorldName | undefined;
   if (world !== undefined && !Object.hasOwn(WORLDS, world))
     throw new Error(`Unknown world ${JSON.stringify(world)}`);

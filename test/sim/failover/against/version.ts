@@ -7,12 +7,11 @@ import type * as allProblems from "../../../../src/problems/find-problems.ts";
 import type { Problem } from "../../../../src/problems/problem.ts";
 import type * as serviceProblems from "../../../../src/problems/service-problems.ts";
 import type * as statusFacts from "../../../http/facts.ts";
+import { LAST_RELEASE } from "../../../released/released.ts";
 import { extractRelease, importReleased } from "../../../released/source.ts";
 import { SimulatedDaemon } from "../daemon.ts";
 
 export const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
-/** The first release whose simulated daemon has the options and fields that the worlds use. */
-const OLDEST = { commit: "1130928e", version: "0.10.0" };
 const DAEMON_FILE = "test/sim/failover/daemon.ts";
 /** The function as it was before a recording replaced it. */
 const START_TODAY = SimulatedDaemon.start.bind(SimulatedDaemon);
@@ -31,8 +30,8 @@ export function isAtOrBefore(commit: string, later: string): boolean {
 
 /** Writes the source and the tests of a release into a folder. @throws Error if the commit is unknown or too old */
 export function extractVersion(folder: string, release: string): void {
-  if (release.startsWith("-") || !isAtOrBefore(OLDEST.commit, release)) {
-    const expected = `a commit of this clone, from ${OLDEST.commit} (${OLDEST.version}) on`;
+  if (release.startsWith("-") || !isAtOrBefore(LAST_RELEASE, release)) {
+    const expected = `a commit of this clone, from the last release (${LAST_RELEASE}) on`;
     throw new Error(`--against must be ${expected}: got ${JSON.stringify(release)}`);
   }
   extractRelease(folder, release, ["test"]);
