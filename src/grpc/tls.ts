@@ -1,5 +1,12 @@
 import { constants, X509Certificate } from "node:crypto";
-import { createSecureContext, type SecureContext, type Server, type TLSSocket } from "node:tls";
+import {
+  createSecureContext,
+  getCACertificates,
+  type SecureContext,
+  type Server,
+  setDefaultCACertificates,
+  type TLSSocket,
+} from "node:tls";
 import type { LinkPeer } from "../gossip/context/transport.ts";
 import type { ClusterId } from "../model/names.ts";
 import { type IdentityRefusal, identifyChain, type ProvenIdentity } from "../trust/identity.ts";
@@ -35,13 +42,27 @@ export function secureContextOf(credentials: Credentials): SecureContext {
   return context;
 }
 
+/**
+ * With the option `ca`, Node sends the names of all CAs to any client, and those names contain the members' ids. It sends no
+ * names of the default CAs, which a context copies when it is created. So the members' CAs are the default for that moment.
+ * OpenSSL's `SSL_OP_DISABLE_TLSEXT_CA_NAMES` would send an empty list instead, which RFC 8446 forbids in section 4.2.4.
+ */
 function createContext({ identity, authoritiesPem }: Credentials): SecureContext {
+  const defaults = getCACertificates();
+  setDefaultCACertificates(authoritiesPem);
+  try {
+    return createWithDefaultAuthorities(identity);
+  } finally {
+    setDefaultCACertificates(defaults);
+  }
+}
+
+function createWithDefaultAuthorities(identity: Credentials["identity"]): SecureContext {
   return createSecureContext({
     cert: [identity.leaf, ...identity.intermediates]
       .map((der) => new X509Certificate(der).toString())
       .join(""),
     key: identity.keyPem,
-    ca: [...authoritiesPem],
     minVersion: "TLSv1.3",
     honorCipherOrder: true,
     // Trust an intermediate CA without its root, because many issuers do not provide the root.
