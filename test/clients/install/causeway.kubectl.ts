@@ -44,6 +44,25 @@ async function assertWestFollowsEast(): Promise<void> {
   );
 }
 
+/** Gives both clusters a node whose range contains the addresses of the daemon's pods. */
+async function overlapPodRanges(): Promise<AsyncDisposable> {
+  const ovn = { "k8s.ovn.org/node-subnets": '{"default":["10.0.0.0/8"]}' };
+  const node = {
+    apiVersion: "v1",
+    kind: "Node",
+    metadata: { name: "wide" },
+    spec: { podCIDRs: ["10.0.0.0/8"] },
+  };
+  const kubectls = await Promise.all(["east", "west"].map((context) => Kubectl.open(context)));
+  await kubectls[0]!.apply([node]);
+  await kubectls[1]!.apply([{ ...node, metadata: { name: "wide", annotations: ovn }, spec: {} }]);
+  return {
+    async [Symbol.asyncDispose]() {
+      for (const kubectl of kubectls) await kubectl.run(["delete", "node/wide"]);
+    },
+  };
+}
+
 test("install --dry-run prints the manifests and changes nothing", async () => {
   const printed = await ok(`install --context=east ${IMAGE} --dry-run`);
   assert.match(printed, /image: registry\.example\/causeway:1/);
@@ -122,6 +141,21 @@ test("join --dry-run prints the members and changes nothing", async () => {
   assert.equal(await west.member("east"), undefined);
 });
 
+test("join refuses new clusters whose pod ranges overlap before it writes, and accepts the translation that it prints", async () => {
+  await using _overlap = await overlapPodRanges();
+  const printed = await refused(
+    `${JOIN} --yes`,
+    /^The pods of east and west both have addresses in 10\.0\.0\.0\/8, .*Nothing was changed\n.*--translate.*\n.*--network NAME.*\n.*podRanges/,
+  );
+  assert.deepEqual([await east.member("west"), await west.member("east")], [undefined, undefined]);
+  const flags = /repeat the command with: (.*)/
+    .exec(printed)![1]!
+    .replaceAll("POD_RANGE", "10.0.0.0/8")
+    .replace("UNIQUE_RANGE", "241.0.0.0/8")
+    .replace("UNIQUE_RANGE", "242.0.0.0/8");
+  assert.match(await ok(`${JOIN} ${flags} --dry-run`), /translatedRanges/);
+});
+
 test("threat: a member exports nothing into a namespace that is not granted", async () => {
   seedExample(west.server.storage, "namespace");
   for (const name of ["namespace", "orders", "orders-export"]) seedExample(east.server.storage, name);
@@ -148,23 +182,12 @@ test("a repeated join and a ClusterSetMember that is applied again change nothin
   assert.deepEqual(await read(), before);
 });
 
-test("join warns of pod ranges that overlap, and names both ways out", async () => {
-  // The range contains the addresses of the daemon's pods in both clusters.
-  const ovn = { "k8s.ovn.org/node-subnets": '{"default":["10.0.0.0/8"]}' };
-  const node = {
-    apiVersion: "v1",
-    kind: "Node",
-    metadata: { name: "wide" },
-    spec: { podCIDRs: ["10.0.0.0/8"] },
-  };
-  const kubectls = await Promise.all(["east", "west"].map((context) => Kubectl.open(context)));
-  await kubectls[0]!.apply([node]);
-  await kubectls[1]!.apply([{ ...node, metadata: { name: "wide", annotations: ovn }, spec: {} }]);
+test("join only warns of pod ranges that overlap if the clusters have joined before, and names both ways out", async () => {
+  await using _overlap = await overlapPodRanges();
   assert.match(
     await ok(JOIN),
     /^! The pods of east and west both have addresses in 10\.0\.0\.0\/8, .*join --translate east:.*--network NAME/m,
   );
-  for (const kubectl of kubectls) await kubectl.run(["delete", "node/wide"]);
 });
 
 test("join --translate sets the ranges in the other clusters, and they stay until it names none", async () => {
