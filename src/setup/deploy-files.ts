@@ -29,6 +29,8 @@ export const ADMISSION_POLICY_FILE = "components/admission-policy/admission-poli
 
 export const NODE_AGENT_FILE = "components/node-agent/node-agent.yaml";
 
+export const WITNESSES_FILE = "components/witnesses/witnesses.yaml";
+
 /** Only the user applies this file: policies add up, so it could widen those that the user has written. */
 export const NETWORK_POLICIES_FILE = "components/network-policies/network-policies.yaml";
 
@@ -45,12 +47,16 @@ export function readDeployFile(name: string, image?: string, namespace = NAMESPA
       : original
           .replaceAll(`: ${NAMESPACE}`, `: "${namespace}"`)
           .replaceAll(`:${NAMESPACE}:`, `:${namespace}:`);
-  if (image === undefined) return text;
-  if (!/^\w[\w.:/@-]*\w$/.test(image))
-    throw usageError(
-      `--image must be a name such as registry.example/causeway:1.0.0: got ${JSON.stringify(image)}`,
-    );
-  return text.replaceAll(/(?<=^ +image: )\S+$/gm, image);
+  const checked = checkImage("--image", image);
+  return checked === undefined ? text : text.replaceAll(/(?<=^ +image: )\S+$/gm, checked);
+}
+
+/** @returns the image, if it is a valid name */
+export function checkImage(flag: string, image: string | undefined): string | undefined {
+  if (image === undefined || /^\w[\w.:/@-]*\w$/.test(image)) return image;
+  throw usageError(
+    `${flag} must be a name such as registry.example/causeway:1.0.0: got ${JSON.stringify(image)}`,
+  );
 }
 
 /** The image of this release. Undefined in a clone, whose manifests name no registry. */

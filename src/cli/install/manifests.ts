@@ -4,12 +4,14 @@ import { messageOf } from "../../model/errors.ts";
 import {
   ADMISSION_POLICY_FILE,
   CRD_FILES,
+  checkImage,
   DEPLOY_FOLDER,
   INSTALL_FILES,
   NETWORK_POLICIES_FILE,
   NODE_AGENT_FILE,
   readDeployFile,
   readManifests,
+  WITNESSES_FILE,
 } from "../../setup/deploy-files.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
@@ -23,15 +25,17 @@ import { print } from "../output.ts";
 const HELP = `Prints the manifests of an installation as one YAML stream, or writes all files and the manual to a new folder. The manifests are
 the same for every cluster: the id comes from the ClusterProperty cluster.clusterset.k8s.io.
 
-Usage: causeway manifests [--image IMAGE] [--only PART] [--admission-policy] [DIR]
+Usage: causeway manifests [--image IMAGE] [--witness-image IMAGE] [--only PART] [--admission-policy] [DIR]
 
-  --image IMAGE       the image of the pods
-  --only PART         print only crds, or only daemon, which is the rest. network-policies prints the optional policies
-                      with which Causeway's pods work under a default deny
-  --admission-policy  also print the policy that limits the daemon's token; it needs Kubernetes 1.30`;
-const PARTS = ["crds", "daemon", "network-policies"] as const;
+  --image IMAGE          the image of the pods
+  --witness-image IMAGE  the image of the witnesses
+  --only PART            print only crds, or only daemon, which is the rest. Two parts are optional: witnesses, and
+                         network-policies, with which Causeway's pods work under a default deny
+  --admission-policy     also print the policy that limits the daemon's token; it needs Kubernetes 1.30`;
+const PARTS = ["crds", "daemon", "network-policies", "witnesses"] as const;
 const OPTIONS = {
   image: { type: "string" },
+  "witness-image": { type: "string" },
   only: { type: "string", completion: PARTS },
   "admission-policy": { type: "boolean" },
 } as const;
@@ -51,6 +55,7 @@ export const command: Command = defineCommand({
       when: "with --only network-policies",
       applies: ({ only }) => only === "network-policies",
     },
+    { names: ["image"], when: "with --only witnesses", applies: ({ only }) => only === "witnesses" },
     {
       names: [
         "context",
@@ -85,17 +90,25 @@ async function run(
     );
   if (folder !== "" && output.isJson) output.error(noEffectLine("output", "with a folder"));
   const files = filesOf(only, values["admission-policy"] ? [ADMISSION_POLICY_FILE] : []);
-  const texts = new Map(files.map((file) => [file, readDeployFile(file, values.image, namespace)]));
+  const witnessImage = checkImage("--witness-image", values["witness-image"]);
+  if (witnessImage !== undefined && folder === "" && only !== "witnesses")
+    output.error(noEffectLine("witness-image", "without --only witnesses or a folder"));
+  const imageOf = (file: string) => (file === WITNESSES_FILE ? witnessImage : values.image);
+  const read = (file: string) => readDeployFile(file, imageOf(file), namespace);
   if (folder !== "")
-    writeFolder(folder, texts.set(NODE_AGENT_FILE, readDeployFile(NODE_AGENT_FILE, values.image)));
+    writeFolder(
+      folder,
+      new Map([...files, NODE_AGENT_FILE, WITNESSES_FILE].map((file) => [file, read(file)])),
+    );
   else if (output.isJson)
-    await output.objects(files.flatMap((file) => readManifests(file, values.image, namespace)));
-  else print([...texts.values()].join("---\n").trimEnd());
+    await output.objects(files.flatMap((file) => readManifests(file, imageOf(file), namespace)));
+  else print(files.map(read).join("---\n").trimEnd());
   return "ok";
 }
 
 function filesOf(only: (typeof PARTS)[number] | undefined, optional: readonly string[]): readonly string[] {
   if (only === "crds") return CRD_FILES;
+  if (only === "witnesses") return [WITNESSES_FILE, ...optional];
   if (only === "network-policies") return [NETWORK_POLICIES_FILE, ...optional];
   return [...INSTALL_FILES.filter((file) => only === undefined || !CRD_FILES.includes(file)), ...optional];
 }

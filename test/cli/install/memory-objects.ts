@@ -28,6 +28,7 @@ export class MemoryObjects {
   readonly objects = new Map<string, KubeObject>();
   /** The changes by commands, such as `delete Service/cart`. */
   writes: string[] = [];
+  readonly #appliedAnnotations = new Map<string, readonly string[]>();
 
   /** Creates an object, by default in the daemon's namespace, or merges the fields into it. */
   put(key: string, changes: object = {}): void {
@@ -41,7 +42,11 @@ export class MemoryObjects {
     this.objects.set(key, merge(before, changes) as KubeObject);
   }
 
+  /** As server-side apply does, this removes the annotations that only the previous manifest had. */
   apply(object: KubeObject): void {
+    for (const name of this.#appliedAnnotations.get(keyOf(object)) ?? [])
+      this.put(keyOf(object), { metadata: { annotations: { [name]: null } } });
+    this.#appliedAnnotations.set(keyOf(object), Object.keys(object.metadata.annotations ?? {}));
     this.writes.push(`apply ${keyOf(object)}`);
     this.put(keyOf(object), object);
   }

@@ -65,6 +65,7 @@ test("the overlay of the manual, with all components, has the same optional obje
     certificate: { mode: "certManager" },
     config: { clusterProperties: "keep" },
     nodeAgent: { enabled: true },
+    witnesses: { enabled: true },
     networkPolicy: { allPods: true },
     image: { repository: "registry.example/causeway" },
     podMonitor: { enabled: true },
@@ -107,6 +108,31 @@ test("the node agent keeps its namespace and its user, and gets the pull secrets
   assert.match(JSON.stringify(objectOf(objects, "ConfigMap/causeway")), /namespace: causeway-node-agent/);
   assert.ok(objects.every(({ kind }) => kind !== "Namespace"));
   await assert.rejects(render(helm, { config: { nodeAgent: { namespace: "a" } } }), /set nodeAgent\.enabled/);
+});
+
+test("witnesses get their own image and the pull secrets, but not the daemon's nodes, and need Kubernetes 1.30", async () => {
+  const imagePullSecrets = [{ name: "registry" }];
+  const witnesses = { enabled: true, image: "mirror.example/pause:3", resources: { limits: { cpu: "1" } } };
+  const values = {
+    witnesses,
+    imagePullSecrets,
+    nodeSelector: { pool: "system" },
+    tolerations: [{ key: "pool" }],
+  };
+  for (const program of [helm3, helm]) {
+    const daemonSet = objectOf(
+      await render(program, values, { namespace: "other" }),
+      "DaemonSet/causeway-witness",
+    );
+    assert.equal(daemonSet.metadata.namespace, "other");
+    assert.partialDeepStrictEqual(fieldOf(daemonSet, "spec.template.spec"), {
+      imagePullSecrets,
+      containers: [{ image: witnesses.image, resources: { limits: { cpu: "1", memory: "32Mi" } } }],
+    });
+    assert.doesNotMatch(JSON.stringify(daemonSet), /"pool"/);
+  }
+  await render(helm, values, { flags: ["--kube-version=v1.30.0-eks-1"] });
+  await assert.rejects(render(helm, values, { flags: ["--kube-version=v1.29.9"] }), /needs Kubernetes 1\.30/);
 });
 
 test("the packaged charts pass the linter, and render with Helm 3 as the source charts do with Helm 4", async () => {

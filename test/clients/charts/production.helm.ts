@@ -31,6 +31,7 @@ test("the values of production.md give a private address, protection and monitor
     ["Service/causeway-dns", "spec.clusterIP", /10\.96\.0\.53/],
     ["Deployment/causeway", "spec.template.spec.priorityClassName", /system-cluster-critical/],
     ["DaemonSet/causeway-node-agent", "spec.template.spec.priorityClassName", /system-node-critical/],
+    ["DaemonSet/causeway-witness", "spec.template.spec.priorityClassName", /system-node-critical/],
     ["ValidatingAdmissionPolicyBinding/causeway", "spec.validationActions", /Deny/],
     ["NetworkPolicy/causeway", "spec.ingress", /8300.*monitoring/],
     ["PodMonitor/causeway", "metadata.labels.release", /monitoring/],

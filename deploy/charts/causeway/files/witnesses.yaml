@@ -1,0 +1,1 @@
+../../../components/witnesses/witnesses.yaml
