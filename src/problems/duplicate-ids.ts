@@ -2,7 +2,7 @@
  * Finds different clusters that have the same id. A daemon notices this only after both clusters connect to it, but a command can notice
  * it earlier if it queries both contexts.
  */
-import { isMember } from "../model/member.ts";
+import { isInContact, isMember } from "../model/member.ts";
 import { byText } from "../model/names.ts";
 import type { SelfFacts } from "./facts.ts";
 import { namesText } from "./incident-text.ts";
@@ -46,12 +46,22 @@ export function findDuplicateId(
   own: IdentifiedContext,
   all: readonly IdentifiedContext[],
 ): readonly Problem[] {
-  const duplicates = listClustersWithSameId(own, all).filter((other) => !haveSeparatePeers(own, other));
+  const duplicates = listClustersWithSameId(own, all).filter(
+    (other) => !areBothInContact(own, other) && !haveSeparatePeers(own, other),
+  );
   if (duplicates.length === 0) return [];
   const { cluster, clusterset } = own.self;
   const contexts = namesText([own, ...duplicates].map(({ context }) => context).sort(byText));
   const message = `Contexts ${contexts} lead to different clusters with the id ${cluster} in clusterset ${clusterset}. If one replaces the other, stop the daemon of the old cluster`;
   return [problemOf("DuplicateClusterId", cluster, message)];
+}
+
+/**
+ * Whether each cluster is in contact with a peer. Either they belong to separate clustersets, or they share that peer, which then
+ * reports the duplicate id itself.
+ */
+function areBothInContact(a: IdentifiedContext, b: IdentifiedContext): boolean {
+  return a.peers.some(isInContact) && b.peers.some(isInContact);
 }
 
 /**

@@ -30,13 +30,13 @@ const REPORTS = [
 const REFUSING = ["drain west", "promote shop/cart --clear"];
 
 /**
- * Makes every daemon report the cluster id west.
+ * Makes every daemon report the cluster id west. The cluster of the context east is new, and has no peer yet.
  * @param override returns further fields of `self` for the given context
  */
 function asWest(override: (context: string) => object = () => ({})): StatusChanges {
   return ({ self }) => ({
     self: { ...self, cluster: "west", instanceUid: self.cluster, ...override(self.cluster) },
-    members: [member("west", { self: true }), member("north")],
+    members: [member("west", { self: true }), ...(self.cluster === "east" ? [] : [member("north")])],
   });
 }
 
@@ -89,6 +89,8 @@ for (const [name, override] of [
 for (const [peers, peerOf] of [
   ["have other addresses", (context: string) => member("north", { addresses: [`${context}.test:7300`] })],
   ["have no address", (context: string) => member(`team-of-${context}`, { addresses: [] })],
+  ["have one id and only dial out", () => member("edge", { addresses: [] })],
+  ["have one id and equal private addresses", () => member("edge", { addresses: ["10.0.0.10:7300"] })],
 ] as const)
   test(`no command reports equal ids in two clustersets of one name, whose peers ${peers}`, async (t) => {
     const withOwnPeer: StatusChanges = (healthy) => ({
