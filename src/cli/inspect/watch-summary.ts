@@ -11,13 +11,13 @@ import {
 } from "./status-report.ts";
 
 /**
- * The part of a cluster's status that `status --watch` compares to detect a change. It omits ages, round-trip times, problem messages and
- * the peers' pod counts, because these change often while the state of the cluster stays the same.
+ * The part of a cluster's status that `status --watch` compares to detect a change. It omits ages, round-trip times, the peers' pod counts
+ * and the numbers in messages, because these change often while the state of the cluster stays the same.
  */
 interface ClusterSummary {
   readonly problems: readonly Pick<
     Problem,
-    "severity" | "code" | "object" | "effect" | "clusters" | "nodes"
+    "severity" | "code" | "object" | "message" | "effect" | "clusters" | "nodes"
   >[];
   readonly daemon: { readonly version: string; readonly leader: string | undefined };
   readonly peers: readonly PeerSummary[];
@@ -41,10 +41,11 @@ export function summarizeForWatch(
   if ("source" in report) return report;
   const { exported, imported, moved, leavingRegion, promotable } = report;
   return {
-    problems: report.problems.map(({ severity, code, object, effect, clusters, nodes }) => ({
+    problems: report.problems.map(({ severity, code, object, message, effect, clusters, nodes }) => ({
       severity,
       code,
       object,
+      message: message.replaceAll(/\d/g, ""),
       ...(effect && { effect }),
       ...(clusters && { clusters }),
       ...(nodes && { nodes }),
