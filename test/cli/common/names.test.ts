@@ -41,6 +41,7 @@ test("a service without a namespace has that of the contexts, if they agree", as
   writeFileSync(`${cluster.folder}/east.namespace`, "bank");
   await expectCommand("explain db", 2, /a service bank\/db/);
   await expectCommand("explain db --contexts east,west", 3, /different namespaces \(bank, default\)/);
+  await expectCommand("export db --contexts east,west", 2, /different namespaces \(bank, default\)/);
 });
 
 test("--all-contexts selects every context of the kubeconfig, also before the command", async () => {
