@@ -233,6 +233,14 @@ const problemCases: readonly {
     found: "NoSequencer east",
   },
   {
+    what: "a missing leader in the first seconds of an outage of the API",
+    given: {
+      self: { ...base.self, replica: { name: "a", cause: "No response", sinceMs: 0, siblings: [] } },
+      api: { ...base.api, available: false, downSeconds: 2 },
+    },
+    found: "NoSequencer east",
+  },
+  {
     what: "a failed epoch claim",
     given: { self: { ...base.self, numberingProblem: "the kind is not installed" } },
     found: "NotNumbered east",
