@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OLDEST_SUPPORTED } from "../../../src/model/supported-versions.ts";
 import { facts } from "../../http/facts.ts";
+import { twoClusters } from "../failed-reads/two-clusters.ts";
+import { NEW_CA, OLD_CA } from "../install/authorities.ts";
 import { expectCommand } from "./expect-command.ts";
 import { type FakeCluster, fakeCluster } from "./fake-cluster.ts";
 
@@ -9,6 +11,10 @@ const REFUSAL = /runs version 0\.12\.0, and this command needs [\d.]+ or newer: 
 
 function daemonOf(version: string): Promise<FakeCluster> {
   return fakeCluster({ leader: { status: () => facts({ self: { ...facts().self, version } }) } });
+}
+
+function writesTo(cluster: FakeCluster): readonly string[] {
+  return cluster.requests().filter((line) => /\b(POST|PUT|PATCH|DELETE)\b/.test(line));
 }
 
 for (const command of [
@@ -26,11 +32,18 @@ for (const command of [
   test(`${command} refuses a daemon before the last release, names the next step and changes nothing`, async () => {
     await using cluster = await daemonOf("0.12.0");
     await expectCommand(command, 3, REFUSAL);
-    assert.deepEqual(
-      cluster.requests().filter((line) => /\b(POST|PUT|PATCH|DELETE)\b/.test(line)),
-      [],
-    );
+    assert.deepEqual(writesTo(cluster), []);
   });
+
+test("join refuses a daemon before the last release, and writes no member", async (t) => {
+  const cluster = await twoClusters(t, ({ self }) => ({ self: { ...self, version: "0.12.0" } }));
+  for (const [name, { pem }] of Object.entries({ east: OLD_CA, west: NEW_CA }))
+    cluster.answer(new RegExp(`^${name} .*members `), {
+      items: [{ metadata: { name }, status: { trustBundle: pem, addresses: [`${name}.example:7300`] } }],
+    });
+  await expectCommand("join --contexts=east,west", 1, REFUSAL);
+  assert.deepEqual(writesTo(cluster), []);
+});
 
 test("whatif accepts a daemon of the last release", async () => {
   await using _ = await daemonOf(OLDEST_SUPPORTED);
