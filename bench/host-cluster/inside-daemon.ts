@@ -2,14 +2,13 @@ import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterContext } from "../../src/daemon/context.ts";
 import { pickControlPods } from "../../src/daemon/pipeline/control-pods.ts";
-import { type NodeCheckContext, startNodeCheck } from "../../src/daemon/start/node-checks.ts";
+import { type NodeCheckContext, NodeChecks } from "../../src/daemon/start/node-checks.ts";
 import {
   type OpenHealthNetwork,
   openHealthNetwork as openRealNetwork,
 } from "../../src/daemon/start/open-health-network.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import type { Handshake } from "../../src/health/handshake/result.ts";
-import type { NodeCheck } from "../../src/health/own-nodes.ts";
 import type { ExportNodes } from "../../src/kubernetes/service-export/export-nodes.ts";
 import { nodeAt, nodeName } from "./objects.ts";
 
@@ -47,8 +46,8 @@ export async function openHealthNetwork(
   };
 }
 
-export function openNodeCheck(context: NodeCheckContext, exportNodes: ExportNodes): NodeCheck {
-  return startNodeCheck(context, exportNodes, { attempt: modelOf(context) }, FAMILIES);
+export function openNodeCheck(context: NodeCheckContext, exportNodes: ExportNodes): NodeChecks {
+  return new NodeChecks(context, exportNodes, { attempt: modelOf(context) }, FAMILIES);
 }
 
 /** Every address responds, except the nodes that are not ready, and their pods. */

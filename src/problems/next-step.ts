@@ -8,6 +8,7 @@ import {
   PROBLEM_HELP,
   READY_NODE_HELP,
   RELAYED_HELP,
+  SILENT_WITNESS_HELP,
   TERMINATING_HELP,
 } from "./problem-help.ts";
 import {
@@ -99,6 +100,7 @@ function helpOf({
   effect,
   drain,
   hasReadyNode,
+  hasSilentWitness,
   isLocal,
   mayBeIntended,
   isNamespaceTerminating,
@@ -109,6 +111,7 @@ function helpOf({
   if (isRelayed) return RELAYED_HELP;
   if (effect === "frozen") return FROZEN_HELP;
   if (hasReadyNode) return READY_NODE_HELP;
+  if (hasSilentWitness) return SILENT_WITNESS_HELP;
   if (isLocal && code === "EndpointsSilent") return LOCAL_SILENCE_HELP;
   if (mayBeIntended) return PARTLY_OPEN_HELP;
   const [first = ""] = code.split(",", 1);

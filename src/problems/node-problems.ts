@@ -1,16 +1,14 @@
 import { listDeadNodes } from "../model/node.ts";
+import { witnessEvidence } from "../model/witness.ts";
 import { listText } from "../text/printable.ts";
 import type { StatusFacts } from "./facts.ts";
 import { type Problem, problemOf } from "./problem.ts";
 
+type NodeFacts = Pick<StatusFacts, "nodes" | "refusingNodes" | "isReadyNodeDown">;
+
 const MAX_NAMED = 5;
 
 const REPORTS = [
-  {
-    state: "down",
-    code: "NodeDown",
-    text: "stopped responding. The exported endpoints there receive traffic only if a service has no others",
-  },
   {
     state: "inconclusive",
     code: "NodeCheckInconclusive",
@@ -28,23 +26,36 @@ const REPORTS = [
   },
 ] as const;
 
-export function nodeProblems(
-  { nodes, refusingNodes, isReadyNodeDown }: Pick<StatusFacts, "nodes" | "refusingNodes" | "isReadyNodeDown">,
-  isPaused = false,
-): readonly Problem[] {
-  // A node in its hold is no problem: it responds, and `explain` shows why its endpoints wait.
-  const byState = { ...nodes, down: nodes && listDeadNodes(nodes), refusing: refusingNodes };
-  return REPORTS.flatMap(({ state, code, text }) => {
-    const names = byState[state]?.toSorted() ?? [];
-    if (names.length === 0) return [];
-    const message = `${names.length === 1 ? "Node" : "Nodes"} ${listText(names, MAX_NAMED)} ${text}`;
-    return problemOf(
-      code,
-      "nodes",
-      isPaused && state === "down"
-        ? `${message}, or from a cluster whose checks are paused, such as this one`
-        : message,
-      state === "down" ? { nodes: names, ...(isReadyNodeDown && { hasReadyNode: true }) } : {},
-    );
+export function nodeProblems(facts: NodeFacts, isPaused = false): readonly Problem[] {
+  const byState = { ...facts.nodes, refusing: facts.refusingNodes };
+  const others = REPORTS.flatMap(({ state, code, text }) => {
+    const names = byState[state] ?? [];
+    return names.length === 0 ? [] : problemOf(code, "nodes", `${nodesText(names)} ${text}`);
   });
+  return [...downProblems(facts, isPaused), ...others];
+}
+
+/** A node in its hold is no problem: it responds, and `explain` shows why its endpoints wait. */
+function downProblems({ nodes, isReadyNodeDown }: NodeFacts, isPaused: boolean): readonly Problem[] {
+  const dead = nodes ? listDeadNodes(nodes).toSorted() : [];
+  if (dead.length === 0) return [];
+  const cutOff = nodes?.withSilentWitness ?? [];
+  const machines = [...new Set(dead).difference(new Set(cutOff))];
+  const exception = isPaused ? ", or from a cluster whose checks are paused, such as this one" : "";
+  const sentences = [
+    ...(machines.length > 0 ? [`${nodesText(machines)} stopped responding`] : []),
+    ...(cutOff.length > 0 ? [`${nodesText(cutOff)} lost the pod network: ${witnessEvidence(cutOff)}`] : []),
+    `The exported endpoints there receive traffic only if a service has no others${exception}`,
+  ];
+  return [
+    problemOf("NodeDown", "nodes", sentences.join(". "), {
+      nodes: dead,
+      ...(isReadyNodeDown && { hasReadyNode: true }),
+      ...(cutOff.length > 0 && { hasSilentWitness: true }),
+    }),
+  ];
+}
+
+function nodesText(names: readonly string[]): string {
+  return `${names.length === 1 ? "Node" : "Nodes"} ${listText(names.toSorted(), MAX_NAMED)}`;
 }

@@ -40,6 +40,8 @@ export interface Problem {
   readonly nodes?: readonly string[];
   /** For nodes that are down: Kubernetes reports one of them as ready, so a rule may block only the daemon. */
   readonly hasReadyNode?: boolean;
+  /** For nodes that are down: for one of them, the evidence is the silence of its witness. */
+  readonly hasSilentWitness?: boolean;
   /** For endpoints that time out: they are pods of this cluster. */
   readonly isLocal?: boolean;
   /** For local pods that refuse at one port: they accept at another, and another pod accepts at that port. */

@@ -19,7 +19,7 @@ const START_TODAY = SimulatedDaemon.start.bind(SimulatedDaemon);
 /** The daemon of today, or of a release. Each release has its own `SimulatedDaemon`, which knows where its source files are. */
 export interface Version {
   readonly start: typeof SimulatedDaemon.start;
-  /** The problems that `status` would list, without those of the sockets and the node check, which are not simulated. */
+  /** The problems that `status` would list, without those of the sockets, which are not simulated. */
   listProblems(daemon: SimulatedDaemon, nowMs: number): readonly Problem[];
 }
 
@@ -51,12 +51,13 @@ export async function loadVersion(folder = ROOT): Promise<Version> {
   const ofImports = new WeakMap<ImportedService, readonly Problem[]>();
   return {
     start: folder === ROOT ? START_TODAY : await importStart(folder),
-    listProblems: ({ pipeline, kubernetes, table }, nowMs) =>
+    listProblems: ({ pipeline, kubernetes, table, nodeChecks }, nowMs) =>
       findProblems(
         {
           ...healthy,
           self: { ...healthy.self, pause: pipeline.resolver.pause },
           members: pipeline.members(),
+          ...(nodeChecks && { nodes: nodeChecks.states }),
           clusterWarnings: [...kubernetes.warnings(), ...pipeline.warnings()],
           nowMs,
         },

@@ -1,8 +1,7 @@
 /** The node check and the check of local pods in one daemon. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startNodeCheck } from "../../../../src/daemon/start/node-checks.ts";
-import type { NodeCheck } from "../../../../src/health/own-nodes.ts";
+import { NodeChecks } from "../../../../src/daemon/start/node-checks.ts";
 import type { HostPort } from "../../../../src/model/network/host-port.ts";
 import { ATTACH_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
 import { foldProblems } from "../../../../src/problems/causes.ts";
@@ -34,7 +33,7 @@ function startWithNodes({ prepare, ...layout }: Layout): Promise<OwnScene> {
   return startScene({ ...layout, prepare: prepareAll });
 }
 
-async function checkNodes(scene: OwnScene): Promise<NodeCheck> {
+async function checkNodes(scene: OwnScene): Promise<NodeChecks> {
   const { kubernetes, pipeline } = scene.daemon;
   const replica = { namespace: "causeway-system" };
   const context = {
@@ -46,7 +45,7 @@ async function checkNodes(scene: OwnScene): Promise<NodeCheck> {
     replica,
   };
   const handshakes = { attempt: scene.network.options.handshake };
-  const check = startNodeCheck(
+  const check = new NodeChecks(
     context,
     kubernetes.controllers!.exports.nodes,
     handshakes,
@@ -57,7 +56,7 @@ async function checkNodes(scene: OwnScene): Promise<NodeCheck> {
   return check;
 }
 
-const listCodes = ({ states }: NodeCheck): readonly string[] =>
+const listCodes = ({ states }: NodeChecks): readonly string[] =>
   nodeProblems({ nodes: states }).map(({ code }) => code);
 
 for (const [what, web] of [

@@ -32,6 +32,8 @@ export class OwnScene implements AsyncDisposable {
   /** The pods of west. */
   readonly standbys = new Map<ServiceName, readonly Endpoint[]>();
   daemon!: SimulatedDaemon;
+  /** Whether the next daemon checks nodes and witnesses. */
+  checksNodes = false;
   readonly #random: Random;
   readonly #outputs: OutputReader;
 
@@ -68,6 +70,7 @@ export class OwnScene implements AsyncDisposable {
       random: this.#random,
       hasIstio: true,
       network: this.network.options,
+      checksNodes: this.checksNodes,
     });
     // West has the newer exports.
     const exportedAtMs = this.clock.wall();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readConfig } from "../../../../src/config/read-config.ts";
 import { pickControlPods } from "../../../../src/daemon/pipeline/control-pods.ts";
-import { isNodeCheckOn, startNodeCheck } from "../../../../src/daemon/start/node-checks.ts";
+import { isNodeCheckOn, NodeChecks } from "../../../../src/daemon/start/node-checks.ts";
 import { findServersToCheck } from "../../../../src/daemon/start/open-cluster-dns-checks.ts";
 import { whyHealthCheckIsOff } from "../../../../src/daemon/start/open-health-network.ts";
 import { ClusterDnsCheck } from "../../../../src/dns/cluster-dns-check.ts";
@@ -126,7 +126,7 @@ export class PacketScene implements AsyncDisposable {
       const replica = { namespace: NAMESPACE };
       const context = { config, log: silentLog, client: cluster.client, kubernetes, pipeline, replica };
       const { nodes } = kubernetes.controllers!.exports;
-      this.#stack.use(startNodeCheck(context, nodes, { attempt: recorded("node check") }, ["IPv4"], clock));
+      this.#stack.use(new NodeChecks(context, nodes, { attempt: recorded("node check") }, ["IPv4"], clock));
     }
     for (const server of findServersToCheck(config, IN_A_POD, () => RESOLV_CONF)) this.#checkDns(server);
   }

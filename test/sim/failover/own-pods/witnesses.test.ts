@@ -1,0 +1,131 @@
+/** The check of the witnesses in a daemon, on a model of the network. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseServiceName } from "../../../../src/model/names.ts";
+import type { HostPort } from "../../../../src/model/network/host-port.ts";
+import { nodeProblems } from "../../../../src/problems/node-problems.ts";
+import { isWitness, setWitnesses, witnessOn } from "../witnesses.ts";
+import {
+  addNodes,
+  expectAtHome,
+  expectLeft,
+  isLocal,
+  type Layout,
+  onNodes,
+  podsOn,
+  startScene,
+  WEB,
+} from "./local-layout.ts";
+import type { OwnScene } from "./own-scene.ts";
+
+const NODES = [1, 2, 3, 4];
+const PODS = podsOn(1, ...NODES);
+const FOUND_MS = 4_000;
+const isTenant = (address: HostPort): boolean => isLocal(address) && !isWitness(address);
+const isWitnessOn =
+  (...nodes: readonly number[]) =>
+  (address: HostPort): boolean =>
+    isWitness(address) && onNodes(...nodes)(address);
+
+function start({ prepare, ...layout }: Partial<Layout> = {}, nodes = NODES): Promise<OwnScene> {
+  const prepareAll = (scene: OwnScene) => {
+    scene.checksNodes = true;
+    setWitnesses(scene.cluster.api, nodes.map(witnessOn));
+    prepare?.(scene);
+  };
+  return startScene({ cart: podsOn(1, ...nodes), ...layout, prepare: prepareAll });
+}
+
+/** The daemon has never reached a pod of a tenant. */
+function startBehindDeny(nodes = NODES): Promise<OwnScene> {
+  return start({ prepare: ({ network }) => network.fail(isTenant) }, nodes);
+}
+
+function listMessages({ daemon }: OwnScene): readonly string[] {
+  return nodeProblems({ nodes: daemon.nodeChecks!.states }).map(({ message }) => message);
+}
+
+test("traffic leaves a node without a pod network behind a default deny, and returns after a hold", async () => {
+  await using scene = await startBehindDeny();
+  const repair = scene.network.fail(onNodes(3));
+  await expectLeft(scene, "10.1.3.1", FOUND_MS);
+  await scene.run(200_000, () => assert.deepEqual(scene.reached(), ["10.1.1.1", "10.1.2.1", "10.1.4.1"]));
+  assert.match(
+    listMessages(scene).join(),
+    /^Node node-3 lost the pod network: the witness on node node-3 and/,
+  );
+  repair();
+  await expectLeft(scene, "10.1.3.1", 10_000);
+  assert.deepEqual([listMessages(scene), scene.daemon.nodeChecks!.states.held], [[], ["node-3"]]);
+  await scene.run(6_000);
+  assert.ok(scene.reached().includes("10.1.3.1"));
+});
+
+test("a new daemon finds a node whose pod network failed before it started", async () => {
+  await using scene = await start({ prepare: ({ network }) => network.fail(onNodes(3)), ageMs: 0 });
+  await expectLeft(scene, "10.1.3.1", FOUND_MS);
+});
+
+test("a silent witness moves nothing while the pods of one of many namespaces respond beside it", async () => {
+  const services = ["a/x", "b/x", "c/x", "d/x", "e/x"].map(parseServiceName);
+  await using scene = await start({
+    prepare: (each) => {
+      for (const [at, service] of services.entries()) each.export(service, podsOn(at + 2, ...NODES), []);
+      each.network.fail((address) => isTenant(address) && !address.host.endsWith(".6"));
+    },
+  });
+  scene.network.fail(isWitnessOn(3));
+  await expectAtHome(scene, PODS);
+});
+
+test("witnesses that are not ready or deleted move nothing behind a default deny", async () => {
+  await using scene = await startBehindDeny();
+  const witnesses = NODES.map(witnessOn);
+  setWitnesses(scene.cluster.api, witnesses.with(2, { ...witnessOn(3), ready: false }));
+  scene.network.fail(isWitnessOn(3));
+  await expectAtHome(scene, PODS, 10_000);
+  setWitnesses(scene.cluster.api, witnesses.toSpliced(2, 1));
+  await expectAtHome(scene, PODS, 10_000);
+});
+
+test("a daemon that reaches only half of the witnesses moves nothing", async () => {
+  await using scene = await startBehindDeny();
+  scene.network.fail(onNodes(3, 4));
+  await expectAtHome(scene, PODS);
+  assert.deepEqual(listMessages(scene), []);
+});
+
+test("a rule that hides all witnesses, one node after the other, leaves no pod out and no hold", async () => {
+  await using scene = await startBehindDeny();
+  scene.network.fail(isWitnessOn(3));
+  await expectLeft(scene, "10.1.3.1", FOUND_MS);
+  scene.network.fail(isWitness);
+  await scene.run(FOUND_MS);
+  assert.ok(scene.reached().includes("10.1.3.1"));
+});
+
+test("a pod with hostNetwork keeps its traffic on a node without a pod network", async () => {
+  await using scene = await start({ prepare: (each) => each.export(WEB, addNodes(each, ...NODES), []) });
+  scene.network.fail(onNodes(3));
+  await expectLeft(scene, "10.1.3.1", FOUND_MS);
+  assert.ok(scene.reached(WEB).includes("192.168.3.1"));
+});
+
+test("a dead machine is not reported as a failed pod network", async () => {
+  await using scene = await start({ prepare: (each) => addNodes(each, ...NODES) });
+  scene.network.fail((address) => onNodes(3)(address) || address.host === "192.168.3.1");
+  await expectLeft(scene, "10.1.3.1", FOUND_MS);
+  assert.match(listMessages(scene).join(), /^Node node-3 stopped responding\. The exported/);
+});
+
+test("among 250 nodes, a fifth without a pod network is found in time, and at rest 215 handshakes a second suffice", async () => {
+  const nodes = Array.from({ length: 250 }, (_, at) => at);
+  await using scene = await start({ ageMs: 2_000 }, nodes);
+  const countSent = () => scene.network.attempts.filter(isWitness).length;
+  const before = countSent();
+  await scene.run(2_000);
+  assert.ok(countSent() - before <= 2 * 215);
+  scene.network.fail(onNodes(...nodes.slice(200)));
+  await scene.run(2 * FOUND_MS);
+  assert.equal(scene.daemon.nodeChecks!.states.withSilentWitness?.length, 50);
+});
