@@ -29,6 +29,11 @@ export class VirtualClock implements Clock {
     this.#epochMs += ms;
   }
 
+  /** Lets time pass without ending any sleep, as code does that blocks the event loop. */
+  block(ms: number): void {
+    this.#nowMs += ms;
+  }
+
   /** Number of pending sleeps. */
   get sleeperCount(): number {
     return this.#sleepers.length;

@@ -71,3 +71,13 @@ export function ownerOf(slice: EndpointSliceObject): SliceOwner {
   if (isManaged || service === undefined || otherImporterOf(slice) !== undefined) return { kind: "neither" };
   return { kind: "service", key: `${meta.namespace}/${service}` };
 }
+
+/** The owners of both versions of a slice, each once: a queue starts a run at once, so a second request would repeat all its work. */
+export function ownersOf(
+  ...versions: readonly (EndpointSliceObject | undefined)[]
+): readonly Exclude<SliceOwner, { kind: "neither" }>[] {
+  const owners = versions
+    .flatMap((slice) => (slice ? ownerOf(slice) : []))
+    .filter((each) => each.kind !== "neither");
+  return owners.filter((each, at) => each.kind !== owners[at - 1]?.kind || each.key !== owners[at - 1]?.key);
+}
