@@ -9,7 +9,7 @@ import { pino } from "pino";
 import { NODE_FLAGS } from "../../src/demo/daemon-process.ts";
 import { DnsServer } from "../../src/dns/server.ts";
 import { answersOf } from "../../src/dns/table/answers.ts";
-import type { RecordSet } from "../../src/dns/table/name-answers.ts";
+import { portsIn, type RecordSet } from "../../src/dns/table/name-answers.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { HostPort } from "../../src/model/network/host-port.ts";
 import { ClusterApi } from "../../test/dns/reference/cluster-api.ts";
@@ -257,8 +257,9 @@ function dns2Records(name: string, set: RecordSet): Packet["answers"][number][] 
   if (set.kind !== "srv") return [];
   return set.tiers
     .flat()
+    .flatMap((target) => portsIn(set, target).map((port) => ({ port, target: target.name })))
     .map(
-      ({ port, name: target }) =>
+      ({ port, target }) =>
         new Packet.Resource({ ...common, priority: 0, weight: 1, port, target: `${target}.${ZONE}` }),
     );
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { answersOf } from "../../src/dns/table/answers.ts";
+import { portsIn } from "../../src/dns/table/name-answers.ts";
 import type { ProbeRules } from "../../src/model/failover.ts";
 import type { Endpoint } from "../../src/model/record.ts";
 import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
@@ -89,10 +90,7 @@ test("answersOf has a shared address once, and each port in SRV records", () => 
     assert.deepEqual(addresses, ["172.18.1.9"], name);
   }
   const ports = setsOf("_http._tcp.cart.shop.svc").flatMap((set) =>
-    set.kind === "srv" ? set.tiers.flat() : [],
+    set.kind === "srv" ? set.tiers.flat().flatMap((target) => portsIn(set, target)) : [],
   );
-  assert.deepEqual(
-    ports.map(({ port }) => port),
-    [8080, 9090],
-  );
+  assert.deepEqual(ports, [8080, 9090]);
 });

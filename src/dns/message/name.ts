@@ -34,6 +34,11 @@ export function wireName(text: string): Uint8Array | undefined {
   return closeLabel(wire, labelAt, text.length + 1) ? wire : undefined;
 }
 
+/** @param name relative to the zone; "" is the zone itself */
+export function inZone(name: string, zone: Zone): string {
+  return name === "" ? zone.text : `${name}.${zone.text}`;
+}
+
 const DOT = 0x2e;
 
 function closeLabel(wire: Uint8Array, labelAt: number, end: number): boolean {

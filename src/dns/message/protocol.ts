@@ -35,6 +35,8 @@ export const EDE_NOT_READY = 14;
 export const EDE_NOT_AUTHORITATIVE = 20;
 
 export const HEADER_BYTES = 12;
+/** Compression pointer to the question's name, the owner of every answer record (RFC 1035, section 4.1.4). */
+export const POINTER_TO_QUESTION = 0xc000 | HEADER_BYTES;
 /** Size of an OPT record without options: root name, type, class, TTL and RDLENGTH (RFC 6891, 6.1.2). */
 export const OPT_BYTES = 11;
 /** Size of an Extended DNS Error without text: option code, option length and INFO-CODE (RFC 8914, 2). */

@@ -1,6 +1,6 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { nameOf, namespaceOf } from "../../model/names.ts";
-import { type AnswerLimits, headlessAnswers } from "./headless-answers.ts";
+import { type AnswerLimits, HeadlessChanges, headlessAnswers } from "./headless-answers.ts";
 import {
   addressSets,
   type NameAnswers,
@@ -15,21 +15,30 @@ import {
 
 /** The names of `clusterset.local`. @param nameServers see {@link zoneAnswers} */
 export function clustersetContent(nameServers: readonly string[], limits: AnswerLimits): ZoneContent {
+  const changes = new HeadlessChanges(limits);
   return {
     fixedNames: zoneAnswers(nameServers),
     namespaceName: (namespace) => `${namespace}.svc`,
     answersOf: (service) => answersOf(service, limits),
+    changeOf: (before, after) =>
+      [before, after].every(({ type, namespaceExists }) => type === "Headless" && namespaceExists)
+        ? changes.compare(before, after, baseOf(after))
+        : undefined,
   };
 }
 
+function baseOf({ service }: ImportedService): string {
+  return `${nameOf(service)}.${namespaceOf(service)}.svc`;
+}
+
 /**
- * Returns the names of an imported service with their records. Names are relative to the zone. Takes O(endpoints × ports).
+ * Returns the names of an imported service with their records. Names are relative to the zone.
  * @see KEP-1645, "Multicluster DNS" (kubernetes/enhancements,
  *   keps/sig-multicluster/1645-multi-cluster-services-api/specification.md)
  */
 export function answersOf(service: ImportedService, limits: AnswerLimits): ServiceAnswers {
   if (!service.namespaceExists) return { names: [], omittedCount: 0 };
-  const base = `${nameOf(service.service)}.${namespaceOf(service.service)}.svc`;
+  const base = baseOf(service);
   return service.type === "Headless"
     ? headlessAnswers(service, base, limits)
     : clusterSetIpAnswers(service, base);
@@ -42,19 +51,19 @@ export function answersOf(service: ImportedService, limits: AnswerLimits): Servi
 function clusterSetIpAnswers(service: ImportedService, base: string): ServiceAnswers {
   const table = new NameTable();
   table.add(base, addressSets([service.ips]));
-  const target = { name: base, addresses: service.ips };
+  const glue = [{ name: base, addresses: service.ips }];
   const ports = new Map<number, Target>();
   for (const port of service.ports) {
     if (port.name === "") continue; // Unnamed ports have no SRV record (KEP-1645).
-    ports.set(port.port, { ...target, port: port.port });
+    ports.set(port.port, { name: base, ports: [port.port] });
     const name = portName(port.name, port.protocol, base);
     if (name === undefined) table.omitLongName();
     else {
       table.add(parentOf(name), []);
-      table.add(name, service.ips.length === 0 ? [] : srvSets([[ports.get(port.port)!]]));
+      table.add(name, service.ips.length === 0 ? [] : srvSets([[ports.get(port.port)!]], glue));
     }
   }
-  if (service.ips.length > 0) table.add(base, srvSets([[...ports.values()]]));
+  if (service.ips.length > 0) table.add(base, srvSets([[...ports.values()]], glue));
   return table.toAnswers();
 }
 

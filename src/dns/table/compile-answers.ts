@@ -1,13 +1,10 @@
 import { readIpv4, readIpv6 } from "../../model/network/address.ts";
-import { inServingOrder } from "../../resolve/outputs/shared-cap.ts";
 import { writeUint16, writeUint32 } from "../message/bytes.ts";
-import { labelStarts, MAX_NAME_BYTES, wireName, type Zone } from "../message/name.ts";
+import { inZone, labelStarts, wireName, type Zone } from "../message/name.ts";
 import {
   CLASS_IN,
-  EDE_BYTES,
   HEADER_BYTES,
-  OPT_BYTES,
-  TCP_BYTES,
+  POINTER_TO_QUESTION,
   TYPE_A,
   TYPE_AAAA,
   TYPE_NS,
@@ -16,23 +13,9 @@ import {
   TYPE_SRV,
   TYPE_TXT,
 } from "../message/protocol.ts";
-import {
-  ENTRY_FLAGS,
-  ENTRY_KEY,
-  ENTRY_KEY_LENGTH,
-  ENTRY_SET_COUNT,
-  FLAG_STALE,
-  SET_ADDITIONAL_BYTES,
-  SET_ADDITIONAL_COUNT,
-  SET_ANSWER_BYTES,
-  SET_ANSWER_COUNT,
-  SET_BYTES,
-  SET_DATA,
-  SET_RECORD_BYTES,
-  SET_TIERS,
-  TIER_BYTES,
-} from "./entry.ts";
-import type { NameAnswers, RecordSet, Target, Tiers } from "./name-answers.ts";
+import { type EncodedSet, layOut, MAX_ANSWER_BYTES } from "./lay-out-entry.ts";
+import type { Host, NameAnswers, RecordSet, Tiers } from "./name-answers.ts";
+import { SrvEncoder } from "./srv-encoder.ts";
 
 interface CompiledName {
   /** The entry for the DNS table, in the format of {@link file://./entry.ts}. The table fills in the hash and size fields. */
@@ -43,26 +26,27 @@ interface CompiledName {
   readonly longNameCount: number;
 }
 
-/** Maximum size of the answer records: the longest TCP message minus header, question and OPT record. */
-const MAX_ANSWER_BYTES = TCP_BYTES - HEADER_BYTES - MAX_NAME_BYTES - 4 - OPT_BYTES - EDE_BYTES;
-/** Limits of the additional section: number of targets with addresses, and number of records. */
-const MAX_GLUE_TARGETS = 64;
+/** Maximum number of records in the additional section. */
 const MAX_GLUE_RECORDS = 255;
 /** Maximum TTL of an answer that may be out of date. */
 const MAX_STALE_TTL_SECONDS = 5;
-/** Compression pointer to the question's name, the owner of every record (RFC 1035, section 4.1.4). */
-const POINTER_TO_QUESTION = 0xc000 | HEADER_BYTES;
 
 /**
  * Encodes the records of a name in the form in which a reply contains them.
+ * @param encoder pass one for all names of a service, because they can share their SRV targets
  * @returns undefined if the name is too long for a query
  */
-export function compileName(answers: NameAnswers, zone: Zone, ttlSeconds: number): CompiledName | undefined {
+export function compileName(
+  answers: NameAnswers,
+  zone: Zone,
+  ttlSeconds: number,
+  encoder = new SrvEncoder(),
+): CompiledName | undefined {
   const key = wireName(inZone(answers.name, zone));
   if (key === undefined) return undefined;
   const ttl = answers.stale ? Math.min(ttlSeconds, MAX_STALE_TTL_SECONDS) : ttlSeconds;
-  const compiler = new SetCompiler(key, zone, ttl);
-  const sets = answers.sets.map((set) => compiler.compile(set)).filter((set) => set.answers.length > 0);
+  const compiler = new SetCompiler(key, zone, ttl, encoder);
+  const sets = answers.sets.map((set) => compiler.compile(set)).filter((set) => set.sizes.length > 0);
   const { omittedCount, longNameCount } = compiler;
   return { bytes: layOut(key, answers.stale, sets), omittedCount, longNameCount };
 }
@@ -74,59 +58,29 @@ export function compileReverseName(
   zone: Zone,
   ttlSeconds: number,
 ): Uint8Array {
-  const set = new SetCompiler(key, zone, ttlSeconds).compile({ kind: "ptr", targets });
-  return layOut(key, false, set.answers.length > 0 ? [set] : []);
+  const set = new SetCompiler(key, zone, ttlSeconds, new SrvEncoder()).compile({ kind: "ptr", targets });
+  return layOut(key, false, set.sizes.length > 0 ? [set] : []);
 }
-
-/** The SRV targets of a name for which its answer has room. */
-export function listFittingTargets({ sets }: NameAnswers, zone: Zone): readonly Target[] {
-  const compiler = new SetCompiler(new Uint8Array(0), zone, 0);
-  return sets
-    .flatMap((set) => (set.kind === "srv" ? compiler.encodeTargets(set).flat() : []))
-    .map(({ target }) => target);
-}
-
-/** @param name relative to the zone; "" is the zone itself */
-export function inZone(name: string, zone: Zone): string {
-  return name === "" ? zone.text : `${name}.${zone.text}`;
-}
-
-/** An encoded record set. Each record has its own array. */
-interface CompiledSet {
-  readonly type: number;
-  readonly tierSizes: readonly number[];
-  readonly answers: readonly Uint8Array[];
-  readonly additionals: readonly Uint8Array[];
-}
-
-interface EncodedTarget {
-  readonly target: Target;
-  /** The index of its tier. */
-  readonly priority: number;
-  /** Undefined if the name of the target is too long. */
-  readonly record: Uint8Array | undefined;
-}
-
-/** Default rank of SRV targets. With equal weights above 0, clients choose at random, even if a cache keeps the order. */
-const EQUAL_RANK = { priority: 0, weight: 1 };
 
 class SetCompiler {
   readonly #key: Uint8Array;
   readonly #zone: Zone;
   readonly #ttlSeconds: number;
+  readonly #encoder: SrvEncoder;
   omittedCount = 0;
   longNameCount = 0;
 
-  constructor(key: Uint8Array, zone: Zone, ttlSeconds: number) {
+  constructor(key: Uint8Array, zone: Zone, ttlSeconds: number, encoder: SrvEncoder) {
+    this.#encoder = encoder;
     this.#key = key;
     this.#zone = zone;
     this.#ttlSeconds = ttlSeconds;
   }
 
-  compile(set: RecordSet): CompiledSet {
+  compile(set: RecordSet): EncodedSet {
     switch (set.kind) {
       case "soa": // The responder writes this record for each query, with the current serial.
-        return { type: TYPE_SOA, tierSizes: [1], answers: [new Uint8Array(0)], additionals: [] };
+        return { type: TYPE_SOA, tierSizes: [1], sizes: [0], answers: [], additionals: [] };
       case "txt":
         return this.#set(TYPE_TXT, [[set]], ({ text, ttlSeconds }) =>
           this.#record(TYPE_TXT, characterString(text), ttlSeconds),
@@ -134,7 +88,7 @@ class SetCompiler {
       case "ns":
         return {
           ...this.#set(TYPE_NS, [[set]], ({ target }) => this.#name(TYPE_NS, target)),
-          additionals: this.#glue([[{ name: set.target, port: 0, addresses: set.addresses }]]),
+          additionals: this.#glue([{ name: set.target, addresses: set.addresses }]),
         };
       case "externalNs":
         return this.#set(TYPE_NS, [set.hosts], (host) => {
@@ -151,39 +105,17 @@ class SetCompiler {
       case "srv":
         break;
     }
-    const records = this.#set(TYPE_SRV, this.encodeTargets(set), (each) => each.record);
-    return { ...records, additionals: this.#glue(set.tiers) };
-  }
-
-  /** Leaves out the targets for which the answer has no room. */
-  encodeTargets({ tiers, seed }: Extract<RecordSet, { kind: "srv" }>): Tiers<EncodedTarget> {
-    const encoded = tiers.map((tier, priority) =>
-      tier.map((target) => ({ target, priority, record: this.#service(target) })),
+    const { omittedCount, longNameCount, ...records } = this.#encoder.encode(
+      set,
+      this.#zone,
+      this.#ttlSeconds,
     );
-    return this.#fitIntoMessage(encoded, seed);
+    this.omittedCount += omittedCount;
+    this.longNameCount += longNameCount;
+    return { type: TYPE_SRV, ...records, additionals: this.#glue(set.glue) };
   }
 
-  /** SRV records have the long names of pods, so they can exceed a message below the cap on their number. */
-  #fitIntoMessage(tiers: Tiers<EncodedTarget>, seed: string): Tiers<EncodedTarget> {
-    const all = tiers.flat().filter((each) => each.record !== undefined);
-    let excessBytes = all.reduce((sum, each) => sum + each.record!.length, -MAX_ANSWER_BYTES);
-    if (excessBytes <= 0) return tiers;
-    const placeOf = ({ target: { cluster = "", name }, priority }: EncodedTarget) => ({
-      cluster,
-      priority,
-      key: name,
-    });
-    const omitted = new Set<EncodedTarget>();
-    for (const each of inServingOrder(all, placeOf, seed).toReversed()) {
-      if (excessBytes <= 0) break;
-      excessBytes -= each.record!.length;
-      omitted.add(each);
-    }
-    this.omittedCount += omitted.size;
-    return tiers.map((tier) => tier.filter((each) => !omitted.has(each)));
-  }
-
-  #set<T>(type: number, tiers: Tiers<T>, toRecord: (value: T) => Uint8Array | undefined): CompiledSet {
+  #set<T>(type: number, tiers: Tiers<T>, toRecord: (value: T) => Uint8Array | undefined): EncodedSet {
     const tierSizes: number[] = [];
     const answers: Uint8Array[] = [];
     let sizeBytes = 0;
@@ -200,7 +132,7 @@ class SetCompiler {
       }
       if (answers.length > before) tierSizes.push(answers.length - before);
     }
-    return { type, tierSizes, answers, additionals: [] };
+    return { type, tierSizes, sizes: answers.map(({ length }) => length), answers, additionals: [] };
   }
 
   #record(type: number, data: Uint8Array, ttlSeconds = this.#ttlSeconds): Uint8Array {
@@ -217,33 +149,17 @@ class SetCompiler {
     return wire && this.#record(type, compressAgainst(wire, this.#key));
   }
 
-  /** Encodes an SRV record. The name of the target is never compressed (RFC 2782). */
-  #service(target: Target): Uint8Array | undefined {
-    const wire = wireName(inZone(target.name, this.#zone));
-    if (wire === undefined) return undefined;
-    const data = new Uint8Array(6 + wire.length);
-    const { priority, weight } = target.rank ?? EQUAL_RANK;
-    writeUint16(data, 0, priority);
-    writeUint16(data, 2, weight);
-    writeUint16(data, 4, target.port);
-    data.set(wire, 6);
-    return this.#record(TYPE_SRV, data);
-  }
-
   /** Encodes the address records of all targets for the additional section ("glue"). Returns none if they exceed a limit. */
-  #glue(tiers: Tiers<Target>): Uint8Array[] {
+  #glue(targets: readonly Host[]): Uint8Array[] {
     const records: Uint8Array[] = [];
-    const names = new Set<string>();
-    for (const target of tiers.flat()) {
-      if (names.has(target.name)) continue;
-      names.add(target.name);
+    for (const target of targets) {
       records.push(...this.#glueOf(target));
-      if (names.size > MAX_GLUE_TARGETS || records.length > MAX_GLUE_RECORDS) return [];
+      if (records.length > MAX_GLUE_RECORDS) return [];
     }
     return records;
   }
 
-  #glueOf(target: Target): Uint8Array[] {
+  #glueOf(target: Host): Uint8Array[] {
     const wire = wireName(inZone(target.name, this.#zone));
     if (wire === undefined) return [];
     const owner = compressAgainst(wire, this.#key);
@@ -319,73 +235,4 @@ function isSameLabel(a: Uint8Array, aStart: number, b: Uint8Array, bStart: numbe
     if (a[aStart + i] !== b[bStart + i]) return false;
   }
   return true;
-}
-
-function layOut(key: Uint8Array, stale: boolean, sets: readonly CompiledSet[]): Uint8Array {
-  const headBytes = ENTRY_KEY + key.length + sets.length * SET_BYTES;
-  const laidOut = sets.map(layOutSet);
-  const bytes = new Uint8Array(laidOut.reduce((sum, { data }) => sum + data.length, headBytes));
-  bytes[ENTRY_KEY_LENGTH] = key.length;
-  bytes[ENTRY_FLAGS] = stale ? FLAG_STALE : 0;
-  bytes[ENTRY_SET_COUNT] = sets.length;
-  bytes.set(key, ENTRY_KEY);
-  let headAt = ENTRY_KEY + key.length;
-  let dataAt = headBytes;
-  for (const { head, data } of laidOut) {
-    bytes.set(head, headAt);
-    writeUint32(bytes, headAt + SET_DATA, dataAt);
-    bytes.set(data, dataAt);
-    headAt += SET_BYTES;
-    dataAt += data.length;
-  }
-  return bytes;
-}
-
-function layOutSet(set: CompiledSet): { head: Uint8Array; data: Uint8Array } {
-  const answers = concat(set.answers);
-  const additionals = concat(set.additionals);
-  const recordBytes = set.answers[0]!.length;
-  const hasEqualLengths = set.answers.every((record) => record.length === recordBytes);
-  const head = new Uint8Array(SET_BYTES);
-  writeUint16(head, 0, set.type);
-  head[SET_TIERS] = set.tierSizes.length;
-  head[SET_ADDITIONAL_COUNT] = set.additionals.length;
-  writeUint16(head, SET_ANSWER_COUNT, set.answers.length);
-  writeUint16(head, SET_ANSWER_BYTES, answers.length);
-  writeUint16(head, SET_ADDITIONAL_BYTES, additionals.length);
-  writeUint16(head, SET_RECORD_BYTES, hasEqualLengths ? recordBytes : 0);
-  const offsets = hasEqualLengths ? new Uint8Array(0) : recordOffsets(set.answers);
-  return { head, data: concat([tierTable(set), offsets, answers, additionals]) };
-}
-
-function tierTable({ tierSizes, answers }: CompiledSet): Uint8Array {
-  const table = new Uint8Array(tierSizes.length * TIER_BYTES);
-  let first = 0;
-  tierSizes.forEach((size, tier) => {
-    const sizeBytes = answers.slice(first, first + size).reduce((sum, { length }) => sum + length, 0);
-    writeUint16(table, tier * TIER_BYTES, size);
-    writeUint16(table, tier * TIER_BYTES + 2, sizeBytes);
-    first += size;
-  });
-  return table;
-}
-
-function recordOffsets(records: readonly Uint8Array[]): Uint8Array {
-  const offsets = new Uint8Array(records.length * 2);
-  let at = 0;
-  records.forEach((record, index) => {
-    writeUint16(offsets, index * 2, at);
-    at += record.length;
-  });
-  return offsets;
-}
-
-function concat(parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
 }

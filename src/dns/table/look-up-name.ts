@@ -1,7 +1,7 @@
 import { closestName } from "../../config/suggest.ts";
 import type { NameLookup } from "../../model/network/name-lookup.ts";
 import { ZONE_NAMES } from "../message/zone-names.ts";
-import type { NameAnswers, RecordSet } from "./name-answers.ts";
+import { type NameAnswers, portsIn, type RecordSet } from "./name-answers.ts";
 
 const MAX_SIMILAR = 3;
 /** The edit distance takes quadratic time for each name. */
@@ -24,7 +24,11 @@ export function lookUpName(prefix: string, names: readonly NameAnswers[]): NameL
 
 function recordsOf(set: RecordSet): readonly string[] {
   if (set.kind === "address") return set.tiers.flat();
-  return set.kind === "srv" ? set.tiers.flat().map(({ port }) => `port ${port}`) : [];
+  if (set.kind !== "srv") return [];
+  return Array.from(
+    new Set(set.tiers.flat().flatMap((target) => portsIn(set, target))),
+    (port) => `port ${port}`,
+  );
 }
 
 /** Prefers the names that have all the given labels, as `db-0.west` has those of `db-0`, `west` and `west.db-0`. */

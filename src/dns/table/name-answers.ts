@@ -6,17 +6,22 @@ import type { IpFamily, Protocol } from "../../model/record.ts";
 /** Records grouped by preference, the most preferred first. Each reply rotates the records within a group. */
 export type Tiers<T> = readonly (readonly T[])[];
 
+/** A name relative to the zone, with all its addresses of both families. */
+export interface Host {
+  readonly name: string;
+  readonly addresses: readonly string[];
+}
+
 /** Target of an SRV record. */
 export interface Target {
   /** Name relative to the zone. */
   readonly name: string;
-  readonly port: number;
+  /** The target has a record for each of these ports. Never empty. */
+  readonly ports: readonly number[];
   /** The cluster of a pod. */
   readonly cluster?: string;
-  /** All addresses of the target, of both families. */
-  readonly addresses: readonly string[];
   /** Priority and weight (RFC 2782), if a failover policy ranks the clusters. If absent, all targets are equal. */
-  readonly rank?: { readonly priority: number; readonly weight: number };
+  readonly rank?: { readonly priority: number; readonly weight: number } | undefined;
 }
 
 /** The records of one type at one name. Never empty. */
@@ -28,8 +33,22 @@ export type RecordSet =
   | { readonly kind: "txt"; readonly text: string; readonly ttlSeconds: number }
   | { readonly kind: "ptr"; readonly targets: readonly string[] }
   | { readonly kind: "address"; readonly family: IpFamily; readonly tiers: Tiers<string> }
-  /** `seed` decides which targets of a cluster stay if not all fit into a message. */
-  | { readonly kind: "srv"; readonly tiers: Tiers<Target>; readonly seed: string };
+  | SrvSet;
+
+export interface SrvSet {
+  readonly kind: "srv";
+  readonly tiers: Tiers<Target>;
+  /** The targets for the additional section: all of them, or none if they are too many. */
+  readonly glue: readonly Host[];
+  /** Decides which targets of a cluster stay if not all fit into a message. */
+  readonly seed: string;
+  /** Replaces the ports of each target. The sets of many ports can then share `tiers`, which is compared and encoded only once. */
+  readonly port?: number;
+}
+
+export function portsIn({ port }: SrvSet, { ports }: Target): readonly number[] {
+  return port === undefined ? ports : [port];
+}
 
 /** The record sets of a name. A name without record sets exists, too: its answer is NODATA (RFC 8020). */
 export interface NameAnswers {
@@ -51,6 +70,12 @@ export interface ServiceAnswers {
   readonly hosts?: ReadonlyMap<string, readonly string[]>;
 }
 
+/** The answers of a service before and after a change. Both may lack the same unchanged names, with their hosts and their counts. */
+export interface AnswersChange {
+  readonly before: ServiceAnswers;
+  readonly after: ServiceAnswers;
+}
+
 /** Defines the names of a zone. All are relative to the zone. */
 export interface ZoneContent {
   /** The names that exist even without services. */
@@ -58,6 +83,8 @@ export interface ZoneContent {
   /** The parent of the names of a namespace's services. */
   namespaceName(namespace: string): string;
   answersOf(service: ImportedService): ServiceAnswers;
+  /** A cheaper way to compare two versions of a service. @returns undefined if there is none for them */
+  changeOf?(before: ImportedService, after: ImportedService): AnswersChange | undefined;
 }
 
 /** Collects the record sets of each name. Several endpoints can have the same name. */
@@ -76,9 +103,9 @@ export class NameTable {
     }
   }
 
-  omitLongName(): void {
-    this.omittedCount += 1;
-    this.#longNameCount += 1;
+  omitLongName(count = 1): void {
+    this.omittedCount += count;
+    this.#longNameCount += count;
   }
 
   toAnswers(): ServiceAnswers {
@@ -87,27 +114,30 @@ export class NameTable {
   }
 }
 
-export function isSameAnswers(a: NameAnswers, b: NameAnswers): boolean {
-  if (a.name !== b.name || a.stale !== b.stale || a.sets.length !== b.sets.length) return false;
-  return a.sets.every((set, index) => isSameSet(set, b.sets[index]!));
-}
-
-function isSameSet(a: RecordSet, b: RecordSet): boolean {
-  if (a.kind === "address" && b.kind === "address") {
-    return a.family === b.family && areSameTiers(a.tiers, b.tiers, (x, y) => x === y);
-  }
-  if (a.kind === "srv" && b.kind === "srv") return areSameTiers(a.tiers, b.tiers, isSameTarget);
-  return false; // A service has no sets of other kinds.
+/** Returns the names of `after` that `before` lacks, or has with other records. */
+export function listChanged(
+  before: readonly NameAnswers[],
+  after: readonly NameAnswers[],
+): readonly NameAnswers[] {
+  const known = new Map(before.map((answers) => [answers.name, answers]));
+  let last: { readonly a: Tiers<Target>; readonly b: Tiers<Target>; readonly isSame: boolean } | undefined;
+  const isSameSet = (a: RecordSet, b: RecordSet): boolean => {
+    if (a.kind === "address" && b.kind === "address")
+      return a.family === b.family && areSameTiers(a.tiers, b.tiers, Object.is);
+    if (a.kind !== "srv" || b.kind !== "srv" || a.port !== b.port) return false; // A service has no sets of other kinds.
+    if (last?.a !== a.tiers || last.b !== b.tiers)
+      last = { a: a.tiers, b: b.tiers, isSame: areSameTiers(a.tiers, b.tiers, isSameTarget) };
+    return last.isSame && areSame(a.glue, b.glue, (x, y) => areSame(x.addresses, y.addresses, Object.is));
+  };
+  return after.filter(({ name, stale, sets }) => {
+    const old = known.get(name);
+    return old?.stale !== stale || !areSame(old.sets, sets, isSameSet);
+  });
 }
 
 function isSameTarget(a: Target, b: Target): boolean {
   const isSameRank = a.rank?.priority === b.rank?.priority && a.rank?.weight === b.rank?.weight;
-  return (
-    a.name === b.name &&
-    a.port === b.port &&
-    isSameRank &&
-    areSame(a.addresses, b.addresses, (x, y) => x === y)
-  );
+  return a.name === b.name && isSameRank && areSame(a.ports, b.ports, Object.is);
 }
 
 function areSameTiers<T>(a: Tiers<T>, b: Tiers<T>, isSame: (x: T, y: T) => boolean): boolean {
@@ -130,9 +160,17 @@ export function addressSets(tiers: Tiers<string>): RecordSet[] {
   return sets;
 }
 
-export function srvSets(tiers: Tiers<Target>, seed = ""): RecordSet[] {
+export function srvSets(tiers: Tiers<Target>, glue: readonly Host[], seed = ""): SrvSet[] {
   const own = filled(tiers);
-  return own.length > 0 ? [{ kind: "srv", tiers: own, seed }] : [];
+  return own.length > 0 ? [{ kind: "srv", tiers: own, glue, seed }] : [];
+}
+
+export function byPriority<T extends { readonly priority: number }, V>(
+  items: Iterable<T>,
+  toValue: (item: T) => V,
+): Tiers<V> {
+  const groups = [...Map.groupBy(items, ({ priority }) => priority)];
+  return groups.sort(([a], [b]) => a - b).map(([, group]) => group.map(toValue));
 }
 
 function filled<T>(tiers: Tiers<T>): Tiers<T> {

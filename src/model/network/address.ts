@@ -163,8 +163,8 @@ export function readIpv4(text: string): number {
 
 /** @returns the eight groups of an IPv6 address without a zone id */
 export function readIpv6(text: string): readonly number[] | undefined {
-  const address = dottedTailToGroups(text);
-  if (!address?.includes(":") || address.includes("%")) return undefined;
+  const address = text.includes(":") ? dottedTailToGroups(text) : undefined;
+  if (address === undefined || address.includes("%")) return undefined;
   try {
     return ipaddr.IPv6.parse(address).parts;
   } catch {

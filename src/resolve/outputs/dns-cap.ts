@@ -9,30 +9,37 @@ import { getsTrafficByDns, priorityOf } from "./select-headless.ts";
 import { keepWithinCap } from "./shared-cap.ts";
 
 /** A ready endpoint of a headless service. */
-export interface DnsCandidate extends ImportedEndpoint {
+export interface DnsCandidate extends Pick<ImportedEndpoint, "endpoint" | "ports" | "listed" | "srv"> {
   readonly cluster: ImportedCluster;
   /** Position in answers: 0 for the tiers that receive traffic, then the reserves in their order. */
   readonly priority: number;
 }
 
 export function listCandidates(imported: ImportedService): readonly DnsCandidate[] {
-  return imported.clusters.flatMap((cluster) => {
+  const candidates: DnsCandidate[] = [];
+  for (const cluster of imported.clusters) {
     const priorities = {
       IPv4: priorityOf(imported, cluster, "IPv4"),
       IPv6: priorityOf(imported, cluster, "IPv6"),
     };
-    return cluster.endpoints
-      .flatMap((each): ImportedEndpoint[] => [
-        each,
-        ...(each.duplicates ?? []).map((other) => ({ ...other, listed: false })),
-      ])
-      .filter(({ endpoint }) => endpoint.ready)
-      .map((each) => ({ ...each, cluster, priority: priorities[each.endpoint.family] }));
-  });
+    const add = (
+      { endpoint, ports }: Pick<ImportedEndpoint, "endpoint" | "ports">,
+      listed: boolean,
+      srv?: DnsCandidate["srv"],
+    ) => {
+      if (endpoint.ready)
+        candidates.push({ endpoint, ports, listed, srv, cluster, priority: priorities[endpoint.family] });
+    };
+    for (const each of cluster.endpoints) {
+      add(each, each.listed, each.srv);
+      for (const other of each.duplicates ?? []) add(other, false);
+    }
+  }
+  return candidates;
 }
 
 /** Whether an endpoint has SRV records if they fit. With priorities, even an endpoint without an address record has them. */
-export function isSrvTarget({ listed, srv }: ImportedEndpoint): boolean {
+export function isSrvTarget({ listed, srv }: DnsCandidate): boolean {
   return listed || srv !== undefined;
 }
 
@@ -54,9 +61,11 @@ export function fitIntoName<T extends DnsCandidate>(
     priority,
     key: endpoint.hostname ?? endpoint.address,
   });
-  const families = [...Map.groupBy(candidates, ({ endpoint }) => endpoint.family).values()];
+  const keep = (some: readonly T[]) => keepWithinCap(some, maxCount, placeOf, sampleSeedOf(imported));
+  const { family } = candidates[0]!.endpoint;
+  if (candidates.every(({ endpoint }) => endpoint.family === family)) return keep(candidates);
   const kept = new Set(
-    families.flatMap((some) => keepWithinCap(some, maxCount, placeOf, sampleSeedOf(imported))),
+    [...Map.groupBy(candidates, ({ endpoint }) => endpoint.family).values()].flatMap(keep),
   );
   return candidates.filter((each) => kept.has(each));
 }

@@ -1,6 +1,6 @@
 /** Decides which items stay when a list for clients exceeds its cap. All lists use this rule. */
 import { byText } from "../../model/names.ts";
-import { hashText } from "../selection/hash.ts";
+import { createPrefixedHash } from "../selection/hash.ts";
 
 export interface Place {
   readonly cluster: string;
@@ -8,33 +8,85 @@ export interface Place {
   readonly priority?: number;
   /** Identifies the pod within its cluster, such as its address. */
   readonly key: string;
+  /** How many turns the item takes, as if it were listed that many times. At least 1, which is the default. */
+  readonly turns?: number;
+}
+
+/** The items of one cluster and priority. */
+interface Group {
+  readonly cluster: string;
+  /** Indexes of the items. */
+  readonly members: number[];
+  turns: number;
 }
 
 /**
- * Orders items so that a list can be cut at any length. A higher priority comes first. Clusters of equal priority take turns in
- * proportion to their items, and each has one turn before any has a second (Adams's method of apportionment). Within a cluster,
- * the hash of the key decides, so one pod more or less replaces at most two items.
+ * Returns the indexes of the first `maxCount` items of an order that can be cut at any length. A higher priority comes first.
+ * Clusters of equal priority take turns in proportion to their items, and each has one turn before any has a second (Adams's method
+ * of apportionment). Within a cluster, the hash of the key decides, so one pod more or less replaces at most two items.
  * @param seed lists with different seeds keep different items
  */
-export function inServingOrder<T>(
-  items: readonly T[],
-  placeOf: (item: T) => Place,
+export function firstInServingOrder(
+  places: readonly Place[],
+  maxCount: number,
   seed: string,
-): readonly T[] {
-  const placed = items.map((item) => {
-    const { cluster, priority = 0, key } = placeOf(item);
-    return { item, cluster, priority, key, hash: hashText(`${seed} ${key}`), turn: 0 };
+): readonly number[] {
+  const hashOf = createPrefixedHash(`${seed} `);
+  const hashes = new Uint32Array(places.length);
+  const byPriority = new Map<number, Map<string, Group>>();
+  let group: Group | undefined;
+  places.forEach(({ cluster, priority = 0, key, turns = 1 }, at) => {
+    hashes[at] = hashOf(key);
+    if (group?.cluster !== cluster || priority !== (places[at - 1]!.priority ?? 0))
+      group = byPriority
+        .getOrInsert(priority, new Map())
+        .getOrInsert(cluster, { cluster, members: [], turns: 0 });
+    group.members.push(at);
+    group.turns += turns;
   });
-  for (const group of Map.groupBy(placed, ({ priority, cluster }) => `${priority} ${cluster}`).values()) {
-    group.sort((a, b) => b.hash - a.hash || byText(a.key, b.key));
-    for (const [at, each] of group.entries()) each.turn = at / group.length;
+  let order: readonly number[] = [];
+  for (const [, groups] of [...byPriority].sort(([a], [b]) => a - b)) {
+    const room = maxCount - order.length;
+    if (room > 0) order = order.concat(takeTurns([...groups.values()], room, places, hashes));
   }
-  return placed
-    .sort((a, b) => a.priority - b.priority || a.turn - b.turn || byText(a.cluster, b.cluster))
-    .map(({ item }) => item);
+  return order;
 }
 
-/** Keeps the first `maxCount` items of {@link inServingOrder}, in their original order. */
+function takeTurns(
+  groups: readonly Group[],
+  room: number,
+  places: readonly Place[],
+  hashes: Uint32Array,
+): readonly number[] {
+  const total = groups.reduce((sum, { turns }) => sum + turns, 0);
+  const taken: { readonly at: number; readonly cluster: string; readonly turn: number }[] = [];
+  for (const { cluster, members, turns } of groups) {
+    // No cluster gets more than its share and one turn, so most items of a long list need not be sorted.
+    const most = Math.ceil((room * turns) / total) + 1;
+    const highest = withHighestHashes(members, hashes, most);
+    highest.sort((a, b) => hashes[b]! - hashes[a]! || byText(places[a]!.key, places[b]!.key));
+    let count = 0;
+    for (const at of highest) {
+      const end = Math.min(count + (places[at]!.turns ?? 1), most);
+      for (; count < end; count += 1) taken.push({ at, cluster, turn: count / turns });
+    }
+  }
+  taken.sort((a, b) => a.turn - b.turn || byText(a.cluster, b.cluster));
+  return taken.slice(0, room).map(({ at }) => at);
+}
+
+/** Keeps the `count` members with the highest hashes, and a few more. */
+function withHighestHashes(members: readonly number[], hashes: Uint32Array, count: number): number[] {
+  if (members.length <= count) return [...members];
+  // A bucket for each value of the first byte finds the limit without sorting.
+  const buckets = new Uint32Array(256);
+  for (const at of members) buckets[hashes[at]! >>> 24]! += 1;
+  let lowest = buckets.length;
+  for (let found = 0; found < count; found += buckets[lowest]!) lowest -= 1;
+  return members.filter((at) => hashes[at]! >>> 24 >= lowest);
+}
+
+/** Keeps the items of {@link firstInServingOrder}, in their original order. */
 export function keepWithinCap<T>(
   items: readonly T[],
   maxCount: number,
@@ -42,6 +94,6 @@ export function keepWithinCap<T>(
   seed: string,
 ): readonly T[] {
   if (items.length <= maxCount) return items;
-  const kept = new Set(inServingOrder(items, placeOf, seed).slice(0, maxCount));
-  return items.filter((item) => kept.has(item));
+  const kept = new Uint32Array(firstInServingOrder(items.map(placeOf), maxCount, seed));
+  return Array.from(kept.sort(), (at) => items[at]!);
 }

@@ -1,5 +1,5 @@
 import { answersOf, zoneAnswers } from "../../../src/dns/table/answers.ts";
-import type { NameAnswers, RecordSet } from "../../../src/dns/table/name-answers.ts";
+import { type NameAnswers, portsIn, type RecordSet } from "../../../src/dns/table/name-answers.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 
 export interface ZoneFileOptions {
@@ -44,5 +44,7 @@ function setLines(set: RecordSet, { ttlSeconds, negativeTtlSeconds, serial }: Zo
     case "srv":
       break;
   }
-  return set.tiers.flat().map(({ port, name }) => `IN SRV 0 1 ${port} ${name}`);
+  return set.tiers
+    .flat()
+    .flatMap((target) => portsIn(set, target).map((port) => `IN SRV 0 1 ${port} ${target.name}`));
 }

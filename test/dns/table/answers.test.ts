@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { answersOf } from "../../../src/dns/table/answers.ts";
-import type { NameAnswers, RecordSet } from "../../../src/dns/table/name-answers.ts";
+import { type NameAnswers, portsIn, type RecordSet } from "../../../src/dns/table/name-answers.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { clusterSetIp, headless } from "../services.ts";
 
@@ -17,7 +17,7 @@ function line(set: RecordSet): string {
     case "address":
       return `${set.family} ${set.tiers.map((tier) => tier.join(" ")).join(" | ")}`;
     case "srv":
-      return `SRV ${set.tiers.map((tier) => tier.map(({ name, port }) => `${name}:${port}`).join(" ")).join(" | ")}`;
+      return `SRV ${set.tiers.map((tier) => tier.flatMap((target) => portsIn(set, target).map((port) => `${target.name}:${port}`)).join(" ")).join(" | ")}`;
     default:
       return set.kind;
   }
