@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nameOf } from "../../../src/model/names.ts";
-import { fields } from "../../../src/text/json.ts";
+import { fields, type JsonObject } from "../../../src/text/json.ts";
 import { POLICIES } from "../../kubernetes/world.ts";
 import { NORTH } from "../../resolve/builders.ts";
 import { BusyCluster, servicesNamed } from "./busy-cluster.ts";
+import { recordResolved } from "./record-resolved.ts";
 
 const SELECTORS = {
   "one service": (name: string) => ({ matchLabels: { app: name } }),
@@ -59,4 +60,26 @@ test("the status of both policies follows a service whose label changes, and the
   assert.deepEqual(await matchedAfterChange(), [0, 1]);
   cluster.change(NORTH, services, () => undefined);
   assert.deepEqual(await matchedAfterChange(), [0, 0]);
+});
+
+test("a policy resolves only the services that it names or named, unless it has or had a selector", async () => {
+  await using cluster = new BusyCluster();
+  const services = servicesNamed("s", 4);
+  cluster.setPods(NORTH, services);
+  const daemon = await cluster.start();
+  await cluster.pass(10_000, 1_000);
+  const resolved = recordResolved(daemon);
+  const apply = async (targetRef: JsonObject | undefined) => {
+    resolved.clear();
+    if (targetRef === undefined) cluster.api.remove(POLICIES, "shop/one");
+    else cluster.setPolicy("one", { targetRef });
+    await cluster.pass(3_000, 1_000);
+    const applied = services.filter((each) => daemon.table.get(each)?.failover?.source.kind === "policy");
+    return { resolved: [...resolved].sort().map(nameOf).join(), applied: applied.map(nameOf).join() };
+  };
+  assert.deepEqual(await apply({ name: "s1" }), { resolved: "s1", applied: "s1" });
+  assert.deepEqual(await apply({ name: "s2" }), { resolved: "s1,s2", applied: "s2" });
+  assert.deepEqual(await apply({ selector: {} }), { resolved: "s0,s1,s2,s3", applied: "s0,s1,s2,s3" });
+  assert.deepEqual(await apply({ name: "s3" }), { resolved: "s0,s1,s2,s3", applied: "s3" });
+  assert.deepEqual(await apply(undefined), { resolved: "s3", applied: "" });
 });
