@@ -1,14 +1,11 @@
 /** Version 0.11.0 takes single silent local pods out of use, and stores that. Today's daemon takes over from it. */
 import assert from "node:assert/strict";
-import { mkdtempDisposableSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { HANDSHAKES_ANNOTATION } from "../../src/model/well-known-labels.ts";
 import { fields, items, text } from "../../src/text/json.ts";
 import { addressesOf, among } from "../health/world.ts";
 import { EXPORTS, MEMBERS } from "../kubernetes/world.ts";
 import { CART, EAST, makeEndpoint } from "../resolve/builders.ts";
-import type * as daemons from "../sim/failover/daemon.ts";
 import {
   expectAtHome,
   type Layout,
@@ -18,18 +15,18 @@ import {
   WEB,
 } from "../sim/failover/own-pods/local-layout.ts";
 import { ENDPOINT_MS, type OwnScene } from "../sim/failover/own-pods/own-scene.ts";
-import { extractRelease, whyNoRelease } from "./source.ts";
+import { readRecorded, restoreSnapshot, type Snapshot } from "./recorded.ts";
 
 const THREE = { cart: podsOn(1, 1, 2, 3), web: podsOn(2, 1, 2, 3) };
 
-const skip = whyNoRelease();
-const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-released-`);
-after(() => folder.remove());
-if (!skip) extractRelease(folder.path, "51c547d4", ["test"]);
+const RECORDED = readRecorded<Record<string, Snapshot>>("51c547d4", "local-timeouts");
 
-async function startOld(layout: Layout): Promise<OwnScene> {
-  const old = (await import(`${folder.path}/test/sim/failover/daemon.ts`)) as typeof daemons;
-  return startScene({ ...layout, version: old.SimulatedDaemon });
+/** Opens a cluster with the objects that 0.11.0 has left in it. No daemon runs. */
+async function openRecorded(name: string, layout: Layout): Promise<OwnScene> {
+  const scene = await startScene({ ...layout, ageMs: 0 });
+  await scene.daemon[Symbol.asyncDispose]();
+  await restoreSnapshot(RECORDED[name]!, scene.clock, scene.cluster.api);
+  return scene;
 }
 
 /** The stored findings about east, as `CAUSE SUBJECT`. */
@@ -41,15 +38,12 @@ function listStored({ cluster }: OwnScene): readonly string[] {
     .sort();
 }
 
-test("an upgrade from 0.11.0 drops the stored timeouts of single local pods, and keeps the refusals", {
-  skip,
-}, async () => {
+test("an upgrade from 0.11.0 drops the stored timeouts of single local pods, and keeps the refusals", async () => {
   const cart = podsOn(1, 1, 2, 3, 4);
-  await using scene = await startOld({ cart, web: podsOn(2, 1, 2, 3, 4) });
+  await using scene = await openRecorded("single pods", { cart, web: podsOn(2, 1, 2, 3, 4) });
   scene.network.fail(among([cart[1]!]), "timedOut");
   scene.network.fail(among([cart[2]!]), "rejected");
   scene.network.fail(among([cart[3]!]), "refused");
-  await scene.run(ENDPOINT_MS);
   assert.deepEqual(listStored(scene), [
     "noRoute 10.1.3.1:8080",
     "refuses 10.1.4.1:8080",
@@ -63,21 +57,19 @@ test("an upgrade from 0.11.0 drops the stored timeouts of single local pods, and
   assert.deepEqual(listStored(scene), ["refuses 10.1.4.1:8080"]);
 });
 
-test("an upgrade from 0.11.0 keeps the stored finding about a broken node", { skip }, async () => {
-  await using scene = await startOld(THREE);
+test("an upgrade from 0.11.0 keeps the stored finding about a broken node", async () => {
+  await using scene = await openRecorded("a broken node", THREE);
   scene.network.fail(onNodes(3));
-  await scene.run(ENDPOINT_MS);
   await scene.restart();
   await scene.run(20_000, () => assert.ok(!scene.reached().includes("10.1.3.1")));
   assert.deepEqual(listStored(scene), ["noRoute node-3"]);
 });
 
-test("an upgrade from 0.11.0 keeps the stored timeout of a local VM", { skip }, async () => {
+test("an upgrade from 0.11.0 keeps the stored timeout of a local VM", async () => {
   const vms = [makeEndpoint("192.0.2.10"), makeEndpoint("192.0.2.11")];
   const prepare = ({ cluster }: OwnScene) => cluster.setMachines(CART, vms);
-  await using scene = await startOld({ cart: [], web: THREE.web, prepare });
+  await using scene = await openRecorded("a VM", { cart: [], web: THREE.web, prepare });
   scene.network.fail(among(vms.slice(1)));
-  await scene.run(ENDPOINT_MS);
   await scene.restart();
   await scene.run(20_000, () => assert.ok(!scene.reached().includes("192.0.2.11")));
   assert.deepEqual(listStored(scene), ["silent 192.0.2.11:8080"]);
@@ -88,21 +80,16 @@ async function upgradeWithFalseFinding(): Promise<{
   readonly scene: OwnScene;
   readonly admitDaemon: () => void;
 }> {
-  const [cart, web] = [podsOn(1, 3), podsOn(2, 3)];
-  const prepare = ({ network }: OwnScene) => network.fail(among([...cart, ...web]));
-  const scene = await startOld({ cart, web, api: podsOn(3, 1, 2), prepare });
-  scene.cluster.setPods(CART, podsOn(1, 4));
-  scene.cluster.setPods(WEB, podsOn(2, 4));
-  await scene.run(1_000);
+  const layout = { cart: podsOn(1, 4), web: podsOn(2, 4), api: podsOn(3, 1, 2) };
+  const scene = await openRecorded("a false finding", layout);
   const admitDaemon = scene.network.fail(onNodes(4));
-  await scene.run(ENDPOINT_MS);
   await scene.restart();
   await scene.run(ENDPOINT_MS);
   assert.deepEqual([listStored(scene), scene.reached().includes("10.1.4.1")], [["noRoute node-4"], false]);
   return { scene, admitDaemon };
 }
 
-test("a false finding of 0.11.0 about a node ends when the policy admits the daemon", { skip }, async () => {
+test("a false finding of 0.11.0 about a node ends when the policy admits the daemon", async () => {
   const upgraded = await upgradeWithFalseFinding();
   await using scene = upgraded.scene;
   upgraded.admitDaemon();
@@ -111,9 +98,7 @@ test("a false finding of 0.11.0 about a node ends when the policy admits the dae
   assert.deepEqual(listStored(scene), []);
 });
 
-test("a false finding of 0.11.0 about a node ends for good when its exports turn handshakes off for two minutes", {
-  skip,
-}, async () => {
+test("a false finding of 0.11.0 about a node ends for good when its exports turn handshakes off for two minutes", async () => {
   await using scene = (await upgradeWithFalseFinding()).scene;
   const annotateExports = (annotations: Readonly<Record<string, string>>) => {
     for (const service of [CART, WEB])

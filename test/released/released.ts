@@ -37,6 +37,9 @@ export function sampleOf(releases: readonly Release[]): readonly Release[] {
 /** The releases that report version 0.1.0. They have no attached Services, import reports or checks of paths and nodes. */
 export const EARLY_RELEASES: readonly Release[] = RELEASES.slice(0, 2);
 
+/** These releases have a chart and a certificate controller, and so the file `installation.json.gz`. */
+export const RELEASES_WITH_INSTALLATION: readonly Release[] = RELEASES.slice(1);
+
 /** The releases before 0.3.0, which ignore terms. Later ones have the services ledger, queue and mail of `record-state.sh`. */
 export const RELEASES_WITHOUT_TERMS: readonly Release[] = RELEASES.slice(0, 3);
 
@@ -55,7 +58,7 @@ export const RELEASES_WITH_ISOLATIONS: readonly Release[] = RELEASES.slice(7);
 /** In the stored state of these releases, north attaches db to a headless Service in each mode. */
 export const RELEASES_WITH_NAMES: readonly Release[] = RELEASES.slice(9);
 
-/** These releases have stored the history of all that `record-state.sh` has done. */
+/** These releases have stored the history of all that `record-state.sh` has done, and have the file `history.json.gz`. */
 export const RELEASES_WITH_HISTORY: readonly Release[] = RELEASES.slice(10);
 
 /** These releases have the file `local-findings.json`. */

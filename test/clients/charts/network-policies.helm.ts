@@ -6,6 +6,8 @@ import { parse } from "yaml";
 import { matchesSelector } from "../../../src/model/selector.ts";
 import { NETWORK_POLICIES_FILE } from "../../../src/setup/deploy-files.ts";
 import { fields, items } from "../../../src/text/json.ts";
+import { readInstallation } from "../../released/recorded.ts";
+import { LAST_RELEASE } from "../../released/released.ts";
 import { extractRelease, whyNoRelease } from "../../released/source.ts";
 import { type Manifest, parseManifests, readManifests } from "../../support/manifests.ts";
 import { useKubectl } from "../cluster.ts";
@@ -13,11 +15,9 @@ import { fieldOf, findHelm, idOf, objectOf, render } from "./helm.ts";
 
 const kubectl = await useKubectl();
 const helm = kubectl.withProgram(await findHelm(4));
-/** Version 0.8.0, the last one without `networkPolicy.allPods`. */
-const RELEASE = "0fbacace";
 const COMPONENT = readManifests(`deploy/${NETWORK_POLICIES_FILE}`);
 const ALL_VALUES = fields(parse(readFileSync("test/clients/charts/all-values.yaml", "utf8")));
-const { allPods: _allPods, ...RELEASED_POLICY_VALUES } = fields(ALL_VALUES.networkPolicy);
+const { allPods: _allPods, ...DAEMON_POLICY_VALUES } = fields(ALL_VALUES.networkPolicy);
 
 interface Pod {
   readonly id: string;
@@ -51,17 +51,19 @@ function rulesOf(objects: readonly Manifest[]): readonly unknown[] {
   return items(fieldOf(objectOf(objects, "NetworkPolicy/causeway"), "spec.ingress"));
 }
 
-test("an upgrade from 0.8.0 permits the same connections", { skip: whyNoRelease() }, async () => {
+test("an upgrade from the last release permits the same connections", { skip: whyNoRelease() }, async () => {
   using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-release-`);
-  extractRelease(folder.path, RELEASE);
+  extractRelease(folder.path, LAST_RELEASE);
   const chart = `${folder.path}/deploy/charts/causeway`;
+  const { defaultValues, allValues } = readInstallation(LAST_RELEASE);
   for (const values of [
     {},
     // `helm upgrade --reuse-values` also passes the defaults of the older chart.
-    parse(readFileSync(`${chart}/values.yaml`, "utf8")),
+    defaultValues,
     { networkPolicy: { enabled: true } },
-    { networkPolicy: { ...RELEASED_POLICY_VALUES, enabled: false } },
-    { ...ALL_VALUES, networkPolicy: RELEASED_POLICY_VALUES, nodeAgent: { enabled: true } },
+    { networkPolicy: { allPods: true } },
+    { networkPolicy: { ...fields(allValues.networkPolicy), enabled: false, allPods: false } },
+    { ...allValues, nodeAgent: { enabled: true } },
   ])
     assert.deepEqual(
       permissionsOf(await render(helm, values)),
@@ -86,7 +88,7 @@ test("networkPolicy.allPods gives the component's policies, without the ports of
 test("networkPolicy.allPods keeps the limits on who may connect to the daemon", async () => {
   assert.deepEqual(
     rulesOf(await render(helm, ALL_VALUES)),
-    rulesOf(await render(helm, { ...ALL_VALUES, networkPolicy: RELEASED_POLICY_VALUES })),
+    rulesOf(await render(helm, { ...ALL_VALUES, networkPolicy: DAEMON_POLICY_VALUES })),
   );
 });
 

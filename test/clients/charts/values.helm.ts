@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { cpSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { RELEASES } from "../../released/released.ts";
+import { readInstallation } from "../../released/recorded.ts";
+import { RELEASES_WITH_INSTALLATION } from "../../released/released.ts";
 import type { Manifest } from "../../support/manifests.ts";
 import { useKubectl } from "../cluster.ts";
 import { fieldOf, findHelm, idOf, objectOf, render } from "./helm.ts";
@@ -98,8 +98,7 @@ test("the node agent has its default resources with the reused values of 0.7.0, 
   // With --reuse-values, Helm replaces the values of the new chart by those of the release.
   using chart = mkdtempDisposableSync(`${tmpdir()}/causeway-reused-`);
   cpSync("deploy/charts/causeway", chart.path, { recursive: true, dereference: true });
-  const released = execFileSync("git", ["show", "76f3d8ab:deploy/charts/causeway/values.yaml"]);
-  writeFileSync(`${chart.path}/values.yaml`, released);
+  writeFileSync(`${chart.path}/values.yaml`, JSON.stringify(readInstallation("76f3d8ab").defaultValues));
   const agentWith = async (values: object, options = {}) =>
     podOf(await render(helm, { nodeAgent: { enabled: true, ...values } }, options), AGENT);
   const values = { createNamespace: false, priorityClassName: "high", nodeSelector: { clients: "yes" } };
@@ -223,13 +222,11 @@ test("config accepts all spellings that the daemon accepts", async () => {
   assert.partialDeepStrictEqual(parse(data["daemon.yaml"]), config);
 });
 
-for (const release of RELEASES.slice(1))
+for (const release of RELEASES_WITH_INSTALLATION)
   test(`the chart accepts the default values of ${release}, and all of its optional ones`, async () => {
-    for (const file of ["deploy/charts/causeway/values.yaml", "test/clients/charts/all-values.yaml"]) {
-      const values: unknown = parse(
-        execFileSync("git", ["show", `${release}:${file}`], { encoding: "utf8" }),
-      );
+    const { defaultValues, allValues } = readInstallation(release);
+    for (const [name, values] of Object.entries({ defaultValues, allValues })) {
       const ids = (await render(helm, values)).map(idOf);
-      assert(ids.includes("Deployment/causeway") && ids.includes("Job/causeway-uninstall"), file);
+      assert(ids.includes("Deployment/causeway") && ids.includes("Job/causeway-uninstall"), name);
     }
   });

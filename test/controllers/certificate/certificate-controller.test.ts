@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { type TestContext, test } from "node:test";
 import {
@@ -17,10 +17,11 @@ import {
 import { parseClusterId } from "../../../src/model/names.ts";
 import { fingerprints } from "../../../src/setup/ca-fingerprints.ts";
 import { NAMESPACE } from "../../../src/setup/deploy-files.ts";
+import { fields, omit, text } from "../../../src/text/json.ts";
 import { readSecret, startEmptyApi } from "../../cli/install/empty-api.ts";
 import { secretPath } from "../../cli/install/path-api.ts";
-import { RELEASES } from "../../released/released.ts";
-import { extractRelease, importReleased, whyNoRelease } from "../../released/source.ts";
+import { readInstallation } from "../../released/recorded.ts";
+import { RELEASES_WITH_INSTALLATION } from "../../released/released.ts";
 import { silentLog } from "../../support/silent-log.ts";
 import { until } from "../../support/until.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
@@ -184,30 +185,21 @@ test("CertificateController.run repeats a refused write", async (t) => {
   assert.equal((await read()).authorities.length, 1);
 });
 
-for (const release of RELEASES.slice(1))
-  test(`CertificateController keeps the Secrets of ${release}, and finishes a rotation that it began`, {
-    skip: whyNoRelease(),
-  }, async (t) => {
-    const { api, folder, options, read, reconcile } = await setUp(t);
-    extractRelease(folder, release);
-    const released = await importReleased<{ readonly CertificateController: typeof CertificateController }>(
-      folder,
-      "cli/install/certificate-controller.ts",
-      "controllers/certificate/certificate-controller.ts",
-    );
-    const old = new released.CertificateController({
-      ...options,
-      // Up to 0.9.0, the controller names objects by their paths.
-      api: existsSync(`${folder}/src/setup/kinds.ts`) ? api.objects : (api as never),
-      clusterset: "default",
-      cluster: parseClusterId("east"),
-    });
-    await old.reconcile();
-    await api.patch(secretPath(CA_SECRET, NAMESPACE), {
-      metadata: { annotations: { [ANNOTATIONS.request]: "rotate" } },
-    });
-    await old.reconcile();
+for (const release of RELEASES_WITH_INSTALLATION)
+  test(`CertificateController keeps the Secrets of ${release}, and finishes a rotation that it began`, async (t) => {
+    const { api, read, reconcile } = await setUp(t);
+    for (const secret of readInstallation(release).secrets) {
+      const metadata = omit(fields(secret.metadata), ["uid", "resourceVersion", "managedFields"]);
+      const name = text(metadata.name);
+      await api.save(secretPath(name, NAMESPACE), {
+        ...secret,
+        apiVersion: "v1",
+        kind: "Secret",
+        metadata: { ...metadata, name },
+      });
+    }
     const stored = await read();
+    assert.equal(stored.authorities.length, 2);
     const save = t.mock.method(api.objects, "save");
     assert.deepEqual(await reconcile(), stored);
     assert.equal(save.mock.callCount(), 0);

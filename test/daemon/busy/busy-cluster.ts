@@ -56,7 +56,10 @@ export class BusyCluster implements AsyncDisposable {
     for (const name of [EXPORTS, IMPORTS, MEMBERS, POLICIES]) this.api.put(CRDS, crd(name));
   }
 
-  async start(isLeader = true, program = SimulatedDaemon): Promise<SimulatedDaemon> {
+  async start(
+    isLeader = true,
+    program: Pick<typeof SimulatedDaemon, "start"> = SimulatedDaemon,
+  ): Promise<SimulatedDaemon> {
     const { api: client, clock, queried, hasIstio } = this;
     const member = memberRecord(EAST);
     const daemon = await program.start({

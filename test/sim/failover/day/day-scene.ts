@@ -27,7 +27,7 @@ import { checkFailovers, checkHistory } from "../judge-history.ts";
 import { JudgeError } from "../judge-scene.ts";
 import { OutputReader } from "../outputs.ts";
 import { SECOND_MS } from "../scene.ts";
-import { TODAY } from "../terms/versions.ts";
+import { planAnnotations } from "../terms/annotations.ts";
 import type { Contact } from "../west.ts";
 import { BLOG, DaySite } from "./day-site.ts";
 
@@ -224,7 +224,7 @@ export class DayScene implements AsyncDisposable {
   /** Runs `promote --force` with both contexts, or `promote --clear`. */
   async promote(to: DaySite | undefined): Promise<void> {
     this.note(`the primary is ${to?.id ?? "cleared"}`);
-    const plan = TODAY.plan(
+    const plan = planAnnotations(
       CART,
       to?.id,
       new Map(this.sites.map(({ id, daemon }) => [id, daemon!.explain(CART)])),

@@ -8,7 +8,6 @@ import type { Installation, Promotion } from "../judge/promotions.ts";
 import type { Truth } from "../judge/truth.ts";
 import { JudgeError } from "../judge-scene.ts";
 import type { Site } from "./site.ts";
-import { TODAY } from "./versions.ts";
 
 /** Critical although all clients work. They have their own rules here. */
 const CONFLICTS: ReadonlySet<string> = new Set(["TermTied", "SecondPrimary", "TermForgotten"]);
@@ -107,11 +106,7 @@ function findPrimaries(site: Site, outputs: Outputs, sites: readonly Site[]): Pr
 function judgeClients(site: Site, primaries: Truth["primaries"], outputs: Outputs): readonly Violation[] {
   // The pods of a primary in a new namespace are withheld, so they have no names either.
   const hasAllPods = site.visible.every(({ isEmptied }) => isEmptied === "no");
-  // The released versions in these scenes are older than 0.13.0, so the slices of their standbys still have ports.
-  const isReleased = site.product !== TODAY;
-  return judge(site.truth(primaries), outputs)
-    .filter(({ rule }) => hasAllPods || rule !== "podNames")
-    .filter(({ rule }) => !isReleased || rule !== "panic");
+  return judge(site.truth(primaries), outputs).filter(({ rule }) => hasAllPods || rule !== "podNames");
 }
 
 function judgeOrdinary(site: Site, outputs: Outputs): readonly Violation[] {

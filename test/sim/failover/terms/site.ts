@@ -22,15 +22,14 @@ import {
 import { HTTP, makeEndpoint } from "../../../resolve/builders.ts";
 import type { VirtualClock } from "../../../support/virtual-clock.ts";
 import { FailoverCluster } from "../cluster.ts";
-import { finish } from "../daemon.ts";
+import { finish, SimulatedDaemon } from "../daemon.ts";
 import { HEAD, type Log, memberRecord, PLACE } from "../gossip.ts";
 import { type Outputs, SERVICE_ENTRIES } from "../judge/clients.ts";
 import { Knowledge, type Member, type Promotion } from "../judge/promotions.ts";
 import { type ClusterFacts, Script } from "../judge/script.ts";
 import type { Export, Place, Truth } from "../judge/truth.ts";
-import type { OutputReader } from "../outputs.ts";
+import { OutputReader } from "../outputs.ts";
 import { DB } from "../scene.ts";
-import type { TermDaemon, TermProduct } from "./versions.ts";
 
 const EXPORTED = { [OUTSIDE_ANNOTATION]: "Pods" };
 
@@ -55,7 +54,6 @@ export interface SiteOptions {
   readonly service: ServiceName;
   readonly clock: VirtualClock;
   readonly rules: FailoverRules | undefined;
-  readonly product: TermProduct;
   readonly keepsHistory: boolean;
 }
 
@@ -80,8 +78,7 @@ export class Site implements Member {
   /** What its history is judged by. */
   readonly script = new Script();
   /** The version that the next daemon runs. */
-  product: TermProduct;
-  daemon: TermDaemon | undefined;
+  daemon: SimulatedDaemon | undefined;
   knowledge = new Knowledge();
   /** Sites are connected if they are on the same side, their daemons run, and neither is revoked. */
   side = 0;
@@ -109,7 +106,6 @@ export class Site implements Member {
   constructor(options: SiteOptions) {
     const { id, number, clock } = options;
     this.id = id;
-    this.product = options.product;
     this.#options = options;
     this.cluster = new FailoverCluster(clock, [{ ...HTTP, targetPort: 8080 }]);
     const { api } = this.cluster;
@@ -265,10 +261,17 @@ export class Site implements Member {
     const { clock, keepsHistory } = this.#options;
     const { api, client, instanceUid } = this.cluster;
     const member = memberRecord(this.id, { instanceUid });
-    this.#outputs = new this.product.OutputReader(this.id, api);
+    this.#outputs = new OutputReader(this.id, api);
     this.script.actions.push({ kind: "restart", atMs: clock.wall() });
     this.#hasImported = false;
-    this.daemon = await this.product.start({ member, client, clock, random, hasIstio: true, keepsHistory });
+    this.daemon = await SimulatedDaemon.start({
+      member,
+      client,
+      clock,
+      random,
+      hasIstio: true,
+      keepsHistory,
+    });
   }
 
   async stop(): Promise<void> {

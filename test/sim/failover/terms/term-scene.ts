@@ -13,9 +13,9 @@ import { type Log, logOf, memberRecord } from "../gossip.ts";
 import { Promotion, spreadPromotions } from "../judge/promotions.ts";
 import { checkFailovers, checkHistory } from "../judge-history.ts";
 import { SECOND_MS, WRITTEN_MS } from "../scene.ts";
+import { type Annotations, planAnnotations } from "./annotations.ts";
 import { expectNone, judgeSites, judgeStart, watchWrite } from "./judge-sites.ts";
 import { type Annotation, type Backup, Site } from "./site.ts";
-import { type Annotations, type TermProduct, TODAY } from "./versions.ts";
 
 const GREEDY = memberRecord(parseClusterId("greedy"));
 /** A promotion reaches all connected clusters within this time. */
@@ -27,8 +27,6 @@ export interface InstallOptions {
   /** The annotation in its manifest, which is a copy. */
   readonly copy?: Annotation | undefined;
   readonly isExported?: boolean;
-  /** Its version, if that differs from the version of the scene. */
-  readonly product?: TermProduct;
 }
 
 /** Clusters with real daemons, and what people do to them. It records which of these actions are promotions. */
@@ -40,7 +38,6 @@ export class TermScene implements AsyncDisposable {
   /** Whether the daemons keep a history, for {@link judgeHistories}. Must be set before the first installation. */
   keepsHistory = false;
   readonly #random: Random;
-  readonly #product: TermProduct;
   readonly #promotions: Promotion[] = [];
   /** The terms of all annotations so far. */
   readonly #terms: number[] = [];
@@ -50,10 +47,9 @@ export class TermScene implements AsyncDisposable {
   /** All installations so far. */
   readonly #installations: Site[] = [];
 
-  constructor(service: ServiceName, random: Random, product = TODAY) {
+  constructor(service: ServiceName, random: Random) {
     this.service = service;
     this.#random = random;
-    this.#product = product;
   }
 
   /** Whether all clusters are connected. */
@@ -71,7 +67,7 @@ export class TermScene implements AsyncDisposable {
   /** Adds a cluster, or rebuilds the one with this id. */
   async install(
     id: ClusterId,
-    { side = 0, rules, copy, isExported = true, product = this.#product }: InstallOptions = {},
+    { side = 0, rules, copy, isExported = true }: InstallOptions = {},
   ): Promise<Site> {
     const former = this.sites.find((each) => each.id === id);
     await former?.stop();
@@ -79,7 +75,7 @@ export class TermScene implements AsyncDisposable {
     await this.clock.advance(SECOND_MS); // Each export is younger than the one before.
     const { service, clock, keepsHistory } = this;
     const number = this.#installations.length + 1;
-    const site = new Site({ id, number, service, clock, rules, product, keepsHistory });
+    const site = new Site({ id, number, service, clock, rules, keepsHistory });
     this.#installations.push(site);
     site.side = side;
     site.isRevoked = former?.isRevoked ?? false;
@@ -265,9 +261,9 @@ export class TermScene implements AsyncDisposable {
   #plan(to: Site | undefined, contexts: readonly Site[]): Annotations | undefined {
     try {
       const explained = contexts.map(({ id, daemon }) => [id, daemon!.explain(this.service)] as const);
-      return this.#product.plan(this.service, to?.id, new Map(explained));
+      return planAnnotations(this.service, to?.id, new Map(explained));
     } catch (error) {
-      if (error instanceof Error && error.name === DaemonError.name) return undefined;
+      if (error instanceof DaemonError) return undefined;
       throw error;
     }
   }
