@@ -109,6 +109,38 @@ test("UDP flows continue after a tunnel node has lost its table and its connecti
   for (const cluster of clusters) await untilProblems(cluster, /^$/);
 });
 
+test("no packet leaves a tunnel node unencrypted while it boots, and its tunnel then starts", async () => {
+  await untilHealthy();
+  const address = server.replace("10.42.", "10.202.");
+  await using undo = new AsyncDisposableStack();
+  const rule = `FORWARD -o ${INTERNET_LINK} -d 10.200.0.0/13 -j DROP`;
+  await inRouter(east, `iptables -w -I ${rule}`);
+  undo.defer(async () => void (await inRouter(east, `iptables -w -D ${rule}`)));
+  const countLeaked = async () =>
+    Number(/^\s*(\d+) /.exec(await inRouter(east, "iptables -w -xnvL FORWARD 1"))![1]);
+  const sendDatagrams = () =>
+    inNamespace(
+      east.facts.nodes[1]!.namespace,
+      `for _ in 1 2 3; do echo secret | socat -u - UDP-SENDTO:${address}:8125; done`,
+    );
+  for (const tunnel of tunnels) await tunnel.runEarlyUnits();
+  await tunnels[0]!.run("iptables -w -P FORWARD ACCEPT");
+  undo.defer(async () => void (await tunnels[0]!.run("iptables -w -P FORWARD DROP")));
+  for (const tunnel of tunnels) await tunnel.run("wg-quick down tunl-wg; nft delete table tunnel");
+
+  await sendDatagrams();
+  assert.equal(await countLeaked(), 0);
+  // The control: without the route, the same datagrams arrive.
+  await tunnels[0]!.run("ip route flush 10.200.0.0/13");
+  await sendDatagrams();
+  assert.ok((await countLeaked()) >= 3);
+
+  await tunnels[0]!.runEarlyUnits();
+  for (const tunnel of tunnels) await tunnel.run("wg-quick up tunl-wg");
+  await untilHealthy();
+  await expectOutput(VERIFY_SHOP, 0, /1 of 1 addresses in west/);
+});
+
 test("verify names a node without the route, and one whose packets the tunnel node does not forward", async (t) => {
   await untilHealthy();
   const forward = (action: string) => tunnels[1]!.run(`iptables -w ${action} FORWARD -o tunl-wg -j ACCEPT`);
@@ -153,10 +185,12 @@ test("status and verify name a pod with hostNetwork, which the translation does 
   );
 });
 
-test("the commands that remove the tunnel leave no interface, rule or file", async () => {
+test("the commands that remove the tunnel leave no interface, route, rule or file", async () => {
   await tunnels[1]!.run(stepOf("Remove the tunnel"));
   assert.doesNotMatch(
-    await tunnels[1]!.run("ip link; nft list tables; iptables -w -S; ls /etc/wireguard"),
-    /tunl-wg|table ip tunnel|^key$/m,
+    await tunnels[1]!.run(
+      "ip link; ip route; nft list tables; iptables -w -S; ls /etc/wireguard /etc/systemd/system",
+    ),
+    /tunl-wg|blackhole 10\.200|table ip tunnel|^key$/m,
   );
 });

@@ -13,7 +13,10 @@ mount -t tmpfs tmpfs /run
 mkdir /run/etc /run/work /run/bin
 mount -t overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/work overlay /etc
 [ ! -d "$1/usr" ] || mount -t overlay -o "lowerdir=$1/usr:/usr" overlay /usr
-mkdir -p /etc/wireguard
+mkdir -p /etc/wireguard /etc/systemd/system
+# No systemd runs here. This stand-in records the units that are enabled.
+printf '#!/bin/sh\ncase $1 in enable) shift; echo "$@" ;; disable) ;; *) exit 1 ;; esac > /run/enabled-units\n' > /run/bin/systemctl
+chmod +x /run/bin/systemctl
 # wg-quick starts wireguard-go if the kernel has no WireGuard. Debian 12 installs that program under another name.
 [ ! -x /usr/bin/wireguard ] || ln -s /usr/bin/wireguard /run/bin/wireguard-go
 # Its package of ping has the program outside of /usr.

@@ -55,6 +55,15 @@ export class TunnelNode implements AsyncDisposable {
   /** @param variables the line of the page for this site */
   async startTunnel(variables: string): Promise<void> {
     await this.run([variables, ...stepOf("Start the tunnel").split("\n").slice(2)].join("\n"));
+    await this.run(stepOf("Prepare for reboots"));
+  }
+
+  /** Runs the commands of the enabled units that systemd would run before it starts the network. */
+  async runEarlyUnits(): Promise<void> {
+    await this.run(`for unit in $(cat /run/enabled-units); do
+      file=/etc/systemd/system/$unit.service
+      if grep -qsx Before=network-pre.target $file; then sed -n 's/^ExecStart=//p' $file | sh -e; fi
+    done`);
   }
 
   /** Runs commands until one fails. */
