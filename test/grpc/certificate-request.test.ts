@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { getCACertificates } from "node:tls";
+import { connect, createServer, getCACertificates, setDefaultCACertificates, type TLSSocket } from "node:tls";
 import { promisify } from "node:util";
-import { createAuthority } from "../../src/certificates/authority.ts";
+import { type Authority, createAuthority } from "../../src/certificates/authority.ts";
+import { useCredentials } from "../../src/grpc/tls.ts";
 import { parseClusterId } from "../../src/model/names.ts";
-import { type Peer, startPeer } from "../support/grpc-peer.ts";
+import { naming, type Peer, startPeer } from "../support/grpc-peer.ts";
 
 const [ofEast, ofWest] = await Promise.all([createAuthority("CA of east"), createAuthority("CA of west")]);
 const trust = [
@@ -41,4 +44,30 @@ test("the other TLS clients of the daemon keep their CAs, and do not trust those
   await using _north = await startPeer({ cluster: "north", authority });
   assert.ok(before.size > 10);
   assert.deepEqual(readDefaults(), before);
+});
+
+test("threat: OpenSSL refuses a client from one of the process's default CAs, also if no member has a CA", async (t) => {
+  const defaults = getCACertificates();
+  t.after(() => setDefaultCACertificates(defaults));
+  const ofProcess = await createAuthority("public CA");
+  setDefaultCACertificates([ofProcess.certificatePem]);
+  await using west = await startPeer({ cluster: "west", authority: ofWest, trust });
+  const isAuthorized = async (issuer: Authority, authoritiesPem: readonly string[]) => {
+    await using server = createServer({ requestCert: true, rejectUnauthorized: false });
+    useCredentials(server, { ...west.credentials.current, authoritiesPem });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const { certificatePem: cert, keyPem: key } = await issuer.issueCluster({
+      ...naming,
+      cluster: parseClusterId("east"),
+    });
+    const { port } = server.address() as AddressInfo;
+    connect({ host: "127.0.0.1", port, cert, key, rejectUnauthorized: false }).on("error", () => {});
+    const [socket] = (await once(server, "secureConnection")) as [TLSSocket];
+    socket.destroy();
+    return socket.authorized;
+  };
+  const { authoritiesPem } = west.credentials.current;
+  assert.equal(await isAuthorized(ofEast, authoritiesPem), true);
+  assert.equal(await isAuthorized(ofProcess, authoritiesPem), false);
+  assert.equal(await isAuthorized(ofProcess, []), false);
 });

@@ -5,12 +5,12 @@ import { test } from "node:test";
 import { createAuthority } from "../../src/certificates/authority.ts";
 import { parseClusterId } from "../../src/model/names.ts";
 import * as peers from "../support/grpc-peer.ts";
-import { RELEASES } from "./released.ts";
+import { LAST_RELEASE } from "./released.ts";
 import { extractRelease, whyNoRelease } from "./source.ts";
 
 test("a peer of the last release connects in both directions", { skip: whyNoRelease() }, async () => {
   using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-released-`);
-  extractRelease(folder.path, RELEASES.at(-1)!, ["proto", "test/support"]);
+  extractRelease(folder.path, LAST_RELEASE, ["proto", "test/support"]);
   const released = (await import(`${folder.path}/test/support/grpc-peer.ts`)) as typeof peers;
   const [ofEast, ofWest] = await Promise.all([createAuthority("east"), createAuthority("west")]);
   const trust = [
