@@ -359,3 +359,18 @@ for (const { what, given, found } of problemCases) {
     );
   });
 }
+
+test("buildStatus reports no address of a member that has answered at another one", () => {
+  const addresses = ["203.0.113.7:7300", "10.0.0.7:7300"] as const;
+  const west = member("west", { addresses });
+  const failing = (address: string) => ({ address, problem: { address, message: "timeout", atMs: NOW_MS } });
+  const seeds = [
+    { address: addresses[0], cluster: west.cluster },
+    failing(addresses[1]),
+    failing("typo:7300"),
+  ];
+  assert.deepEqual(
+    buildStatus(facts({ members: [west], seeds })).problems.map(({ code, object }) => `${code} ${object}`),
+    ["PeerNotFound typo:7300"],
+  );
+});
