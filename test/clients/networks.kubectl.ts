@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { internalAnnotations } from "../../src/cli/install/load-balancer.ts";
+import { internalAnnotations } from "../../src/cli/common/load-balancers.ts";
 import { SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import { openDemoClusters } from "../daemon/demo-clusters.ts";
 import { eventually } from "../support/eventually.ts";
@@ -29,7 +29,9 @@ test("the load balancer of networks.md is restricted from its first write, serve
 
   await run(patch);
   assert.partialDeepStrictEqual(storage.get(SERVICES, CART), {
-    metadata: { annotations: internalAnnotations() },
+    metadata: {
+      annotations: { ...internalAnnotations(), "loadbalancer.openstack.org/enable-health-monitor": "true" },
+    },
     spec: { type: "LoadBalancer", loadBalancerSourceRanges: ["192.168.0.0/24"] },
   });
 

@@ -18,3 +18,16 @@ spec:
         - op: add
           path: /spec/template/spec/containers/0/env
           value: [{name: CAUSEWAY_CLUSTER_ID, value: "YOUR_CLUSTER_ID"}]
+    # An internal load balancer on AWS, Azure and Google Cloud. Remove this patch if only the internet connects the clusters.
+    - patch: |
+        apiVersion: v1
+        kind: Service
+        metadata:
+          name: causeway-gossip
+          namespace: causeway-system
+          annotations:
+            service.beta.kubernetes.io/aws-load-balancer-internal: "true"
+            service.beta.kubernetes.io/aws-load-balancer-scheme: internal
+            service.beta.kubernetes.io/azure-load-balancer-internal: "true"
+            networking.gke.io/load-balancer-type: Internal
+            networking.gke.io/internal-load-balancer-allow-global-access: "true"

@@ -37,6 +37,10 @@ export const CHECK_CODES: ReadonlyMap<string, string> = new Map([
   ["OutsideAnswersDiffer", "The name servers of two clusters give different answers to outside clients"],
   ["PathNotChecked", "The health check has not tested whether this cluster reaches the pods of a peer"],
   ["Peers", "This cluster has not joined any other"],
+  [
+    "PublicLoadBalancer",
+    "A load balancer of Causeway has a public address. This is a warning if its Service requests an internal one",
+  ],
   ["Replicas", "A replica of the daemon is missing, is not ready, or has run out of memory"],
   ["ReverseRanges", "Forwarded reverse ranges hide names that a Service with the mode all-pods may need"],
   ["Services", "Some exports are not reported as imported by all clusters"],

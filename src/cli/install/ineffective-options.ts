@@ -29,14 +29,14 @@ export function ineffectiveOptionLines(
   found: Installation,
 ): readonly string[] {
   const { type } = gossip.spec;
-  const lacksLoadBalancer = values.internal === true && type !== "LoadBalancer";
+  const needLoadBalancer = ["internal", "public"].filter((flag) => values[flag] && type !== "LoadBalancer");
   const ranges = items(values["reverse-ranges"]);
   const hasUnusedNone = ranges.includes("none") && ranges.some((range) => range !== "none");
   return [
     ...(hasUnusedNone ? [noEffectLine("reverse-ranges none", "beside other ranges")] : []),
-    ...(lacksLoadBalancer
-      ? [noEffectLine("internal", `while Service causeway-gossip has the type ${type}`)]
-      : []),
+    ...needLoadBalancer.map((flag) =>
+      noEffectLine(flag, `while Service causeway-gossip has the type ${type}`),
+    ),
     ...listOverrides(found).flatMap(({ key, by }) => {
       const when = `while the daemon's pods have ${by}, which overrides the ConfigMap`;
       const option = OPTIONS_BY_SETTING.get(key);

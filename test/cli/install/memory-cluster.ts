@@ -16,6 +16,7 @@ import type { KubeObject } from "../../../src/setup/object-types.ts";
 import { fields, text } from "../../../src/text/json.ts";
 import { causeway } from "../../support/run-command.ts";
 import { NOT_FOUND, type Reply, requestLine, responseOf } from "../common/fake-api.ts";
+import { mockHostLookups } from "../common/host-lookups.ts";
 import { MemoryObjects } from "./memory-objects.ts";
 
 export const ROLLED_OUT = { replicas: 2, updatedReplicas: 2, availableReplicas: 2 };
@@ -43,10 +44,13 @@ export class MemoryCluster extends MemoryObjects {
   /** The answer of a user at a terminal; undefined if there is no terminal. */
   consents: boolean | undefined;
   readonly questions: string[] = [];
+  /** The IPv4 addresses of host names. */
+  readonly hosts: Map<string, readonly string[]>;
 
   constructor(t: TestContext) {
     super();
     const { mock } = t;
+    this.hosts = mockHostLookups(t);
     mock.method(Kubectl.prototype, "run", async (args: readonly string[], input = "") =>
       this.#kubectl(args, input),
     );

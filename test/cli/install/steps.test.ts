@@ -58,38 +58,27 @@ function service(aws: Readonly<Record<string, string>> = {}, spec: object = {}, 
   };
 }
 
-test("loadBalancerLines says whether the address is public, and when AWS needs a new Service", async () => {
+test("loadBalancerLines says when AWS needs a new Service, and when the address changes", () => {
   const [classic, network] = ["a.eu-west-1.elb.amazonaws.com", "a.elb.eu-west-1.amazonaws.com"];
   const [internal, nlb, external] = [{ internal: "true" }, { type: "nlb" }, { type: "external" }];
   const ofController = { loadBalancerClass: "service.k8s.aws/nlb" };
   const replace =
     /^! AWS cannot.*\n +kubectl --context east -n ns get service causeway-gossip -o yaml \| .* replace --force -f -$/;
-  const [isPublic, isInternal, nothing] = [
-    /a public address/,
-    /an internal address.*\n.*=internet-facing$/,
-    /^$/,
-  ];
+  const [rejoin, nothing] = [/^- repeat join when/, /^$/];
   for (const [before, applied, expected] of [
-    [undefined, service({}, { type: "NodePort" }), nothing],
-    [undefined, service(), isPublic],
-    [undefined, service({ internal: "false" }), isPublic],
-    [undefined, service({}, { loadBalancerClass: "example.com/Internal" }), nothing],
-    [undefined, service({}, ofController), isInternal],
-    [undefined, service({}, { loadBalancerClass: "eks.amazonaws.com/nlb" }), isInternal],
-    [undefined, service({ type: "nlb-ip" }), isInternal],
-    [undefined, service({ ...external, scheme: "internet-facing" }), isPublic],
-    [service({}, {}, "a.example.com"), service(internal), nothing],
+    [undefined, service(internal), nothing],
+    [service({}, {}, classic), service({}, { type: "NodePort" }), nothing],
+    [service({}, {}, "a.example.com"), service(internal), rejoin],
     [service(internal, {}, classic), service(internal), replace],
-    [service({}, {}, classic), service({ internal: "false" }), isPublic],
+    [service({}, {}, classic), service({ internal: "false" }), nothing],
     [service(internal, {}, `internal-${classic}`), service(internal), nothing],
+    [service(internal, {}, `internal-${classic}`), service({ scheme: "internet-facing" }), replace],
     [service({}, {}, classic), service(nlb), replace],
     [service(nlb, {}, network), service({ ...nlb, ...internal }), replace],
-    [service({ ...nlb, ...internal }, {}, network), service({ ...nlb, ...internal }), /public.*platforms/],
-    [service(external, {}, network), service({ ...external, ...internal }), nothing],
-    [service({}, ofController, network), service({ ...nlb, ...internal }), nothing],
+    [service(external, {}, network), service({ ...external, ...internal }), rejoin],
+    [service({}, ofController, network), service({ ...nlb, ...internal }), rejoin],
   ] as const) {
-    const daemon = daemonWith({ "causeway-gossip": applied });
-    const lines = await loadBalancerLines(session, daemon, before, applied);
+    const lines = loadBalancerLines(session, daemonWith(), before, applied);
     assert.match(lines.join("\n"), expected, JSON.stringify({ before, applied, lines }));
   }
 });

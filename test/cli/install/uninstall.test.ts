@@ -87,6 +87,27 @@ test("uninstall --crds leaves, stops the daemon, and deletes all but the setting
   assert.deepEqual(east.objects.get(OWN)?.spec, {});
 });
 
+test("install after uninstall restores the user's annotations, but not those of the load balancer's controller", async (t) => {
+  const east = installed(t);
+  const [id, subnet] = ["load-balancer-id", "subnet-id"].map((name) => `loadbalancer.openstack.org/${name}`);
+  const owning = (key = "") => ({ "f:metadata": { "f:annotations": { ".": {}, [`f:${key}`]: {} } } });
+  const manager = "openstack-cloud-controller-manager";
+  const managedFields = [
+    { manager: "kubectl-annotate", fieldsV1: owning(subnet) },
+    { manager, fieldsV1: owning(id) },
+    { manager, subresource: "status", fieldsV1: { "f:status": { "f:loadBalancer": { "f:ingress": {} } } } },
+  ];
+  east.put("Service/causeway-gossip", {
+    metadata: { annotations: { [id!]: "deleted", [subnet!]: "mine" }, managedFields },
+    spec: { type: "LoadBalancer", ports: [{ port: 7300 }] },
+  });
+  await east.expect("uninstall --yes", 0, "…");
+  await east.expect("install --image=causeway:1 --no-dns --no-wait", 0, "…");
+  const { annotations = {} } = east.objects.get("Service/causeway-gossip")!.metadata;
+  assert.deepEqual([annotations[id!], annotations[subnet!]], [undefined, "mine"]);
+  assert.doesNotMatch(Object.keys(annotations).join(), /internal/, "it was public, and stays so");
+});
+
 test("uninstall saves the gossip Service and the pull secrets for the next install", async (t) => {
   const east = installed(t);
   const service = {

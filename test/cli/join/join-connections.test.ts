@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { type ConnectionView, judgeConnections } from "../../../src/cli/join/join-connections.ts";
 import { memberOf } from "../../../src/setup/members.ts";
 import { expectCommand } from "../common/expect-command.ts";
+import { mockHostLookups } from "../common/host-lookups.ts";
 import { twoClusters } from "../failed-reads/two-clusters.ts";
 import { OLD_CA } from "../install/authorities.ts";
 
@@ -69,4 +70,25 @@ test("join does not call an invalid trust bundle another CA", async (t) => {
     2,
     /spec.trustBundle of ClusterSetMember west .*--replace/,
   );
+});
+
+test("join names --public only for a load balancer without a public address that a cluster cannot reach", async (t) => {
+  let answering: object = {};
+  const cluster = await twoClusters(t, ({ self }) =>
+    self.cluster === "east" ? { seeds: [{ address: "west.example:7300", ...answering }] } : {},
+  );
+  const hosts = mockHostLookups(t);
+  cluster.answer(/^west .*\/services\/causeway-gossip/, {
+    metadata: { name: "causeway-gossip" },
+    spec: { type: "LoadBalancer", ports: [{ port: 7300 }] },
+    status: { loadBalancer: { ingress: [{ hostname: "west.example" }] } },
+  });
+  const join = (...patterns: readonly RegExp[]) => expectCommand("join --contexts=east,west", 0, ...patterns);
+  hosts.set("west.example", ["10.0.0.1"]);
+  await join(/load balancer of west has no public address.*\n +.*causeway install --public --context west$/m);
+  hosts.set("west.example", ["8.8.8.8"]);
+  assert.doesNotMatch(await join(/east cannot reach west/), /--public/);
+  hosts.set("west.example", ["10.0.0.1"]);
+  answering = { cluster: "west" };
+  assert.doesNotMatch(await join(), /--public/);
 });

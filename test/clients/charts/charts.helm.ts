@@ -56,11 +56,14 @@ test("the overlay of the manual, with all components, has the same optional obje
   using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-overlay-`);
   symlinkSync(resolve("."), `${folder.path}/causeway`);
   const page = readManual("topics/install-options", "kustomize");
-  for (const [, name, text = ""] of page.matchAll(/```yaml\n# east\/(\S+)\n(.*?)```/gs))
-    writeFileSync(`${folder.path}/${name}`, text.replaceAll("../", ""), { flag: "a" });
+  const files = new Map<string, object>();
+  for (const [, name = "", text = ""] of page.matchAll(/```yaml\n# east\/(\S+)\n(.*?)```/gs))
+    files.set(name, { ...files.get(name), ...parse(text.replaceAll("../", "")) });
+  for (const [name, content] of files) writeFileSync(`${folder.path}/${name}`, JSON.stringify(content));
   const built = parseManifests(await kubectl.ok("kustomize", [folder.path]));
   const values = {
     clusterId: "east",
+    service: { internal: true },
     admissionPolicy: { enabled: true },
     certificate: { mode: "certManager" },
     config: { clusterProperties: "keep" },
@@ -249,6 +252,8 @@ test("the chart and the component request the same internal load balancer", asyn
   const serviceOf = (objects: readonly Manifest[]) =>
     comparable([objectOf(objects, "Service/causeway-gossip")]);
   const built = serviceOf(parseManifests(await kubectl.ok("kustomize", [folder.path])));
-  assert.deepEqual(serviceOf(await render(helm, { service: { internal: true } })), built);
+  // Rancher's questions give a text.
+  for (const internal of [true, "true"])
+    assert.deepEqual(serviceOf(await render(helm, { service: { internal } })), built);
   assert.notDeepEqual(built, serviceOf(PLAIN));
 });

@@ -3,6 +3,7 @@ import { globSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
+import { internalAnnotations } from "../../../src/cli/common/load-balancers.ts";
 import {
   type Manifest,
   parseManifests,
@@ -24,6 +25,11 @@ const ALL_LABELS = {
   "topology.kubernetes.io/region": "eu",
   "causeway.dev/network": "vpc-a",
 };
+
+function assertInternal(objects: readonly Manifest[]): void {
+  const { annotations } = objectOf(objects, "Service/causeway-gossip").metadata;
+  assert.partialDeepStrictEqual(annotations, internalAnnotations());
+}
 
 function readChartFile(name: string): unknown {
   return parse(readFileSync(`deploy/charts/causeway/${name}`, "utf8"));
@@ -57,11 +63,16 @@ test("Rancher's questions have the names, defaults and choices of the chart's va
     const value = fieldOf(values, question.variable);
     if (!Array.isArray(value)) assert.equal(question.default ?? "", value, question.variable);
     const path = `properties.${question.variable.replaceAll(".", ".properties.")}.enum`;
-    assert.deepEqual(question.options, fieldOf(schema, path));
+    // Rancher's choices are texts.
+    const choices = fieldOf(schema, path) as readonly unknown[] | undefined;
+    assert.deepEqual(
+      question.options,
+      choices?.filter((choice) => typeof choice === "string"),
+    );
   }
 });
 
-test("Argo CD's ApplicationSet takes values from the labels", async () => {
+test("Argo CD's ApplicationSet takes values from the labels, and requests an internal load balancer", async () => {
   const [set] = readManifests("deploy/with/argo-cd/application-set.yaml");
   const evaluate = (path: string, context: object): Promise<unknown> =>
     evaluateTemplate(helm, stringify(fieldOf(set, path), { lineWidth: 0 }), context);
@@ -71,7 +82,9 @@ test("Argo CD's ApplicationSet takes values from the labels", async () => {
     ...cluster,
     values,
   });
-  assert.deepEqual(identityOf(await render(helm, chartValues)), ["01", "eu", "vpc-a"]);
+  const objects = await render(helm, chartValues);
+  assert.deepEqual(identityOf(objects), ["01", "eu", "vpc-a"]);
+  assertInternal(objects);
 });
 
 test("Flux's CRDs accept its manifests, and the HelmRelease has the chart's version and values", async () => {
@@ -85,12 +98,13 @@ test("Flux's CRDs accept its manifests, and the HelmRelease has the chart's vers
   assert.deepEqual(identityOf(await render(helm, values)), ["east", undefined, undefined]);
 });
 
-test("Flux's Kustomization sets the image and the cluster id of both Deployments", async () => {
+test("Flux's Kustomization sets the image and the cluster id of both Deployments, and requests an internal load balancer", async () => {
   using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-flux-`);
   writeFileSync(`${folder.path}/causeway.yaml`, await kubectl.ok("kustomize deploy"));
   const build =
     "build kustomization causeway --dry-run --kustomization-file deploy/with/flux/causeway.yaml --path";
   const objects = parseManifests(await kubectl.withProgram(programs.flux).ok(build, [folder.path]));
+  assertInternal(objects);
   for (const name of ["causeway", "causeway-certificate"]) {
     const container = fieldOf(objectOf(objects, `Deployment/${name}`), "spec.template.spec.containers.0");
     assert.match(String(fieldOf(container, "image")), /^YOUR_REGISTRY\/causeway:/);

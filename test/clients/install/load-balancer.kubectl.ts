@@ -3,6 +3,7 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { test } from "node:test";
+import { mockHostLookups } from "../../cli/common/host-lookups.ts";
 import { startEmptyApi } from "../../cli/install/empty-api.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { findKubectl } from "../kubectl.ts";
@@ -11,7 +12,8 @@ import { ok } from "./expect-task.ts";
 const INSTALL = "install --image=registry.example/causeway:1 --no-dns --no-wait";
 const SERVICE = "/api/v1/namespaces/causeway-system/services/causeway-gossip";
 
-test("install says that a load balancer is public, and its step for AWS keeps the whole Service", async () => {
+test("install says that a load balancer is public, and its step for AWS keeps the whole Service", async (t) => {
+  mockHostLookups(t).set("a1.elb.amazonaws.com.example", ["8.8.8.8"]);
   await using parts = new AsyncDisposableStack();
   const folder = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-install-`)).path;
   // No daemon runs, so the host name below is never dialed.
@@ -27,12 +29,10 @@ test("install says that a load balancer is public, and its step for AWS keeps th
       status: { loadBalancer: { ingress: [{ hostname: `${name}.elb.amazonaws.com.example` }] } },
     });
 
-  assert.match(await ok(`${INSTALL} --service-annotation=team=shop`), /public address: see --internal/);
-  await api.patch(SERVICE, { spec: { loadBalancerClass: "eks.amazonaws.com/nlb" } });
-  assert.match(await ok(INSTALL), /an internal address\. .*\n.*scheme=internet-facing/);
-  await api.patch(SERVICE, { spec: { loadBalancerClass: null } });
+  await ok(`${INSTALL} --public --service-annotation=team=shop`);
   await api.patch(SERVICE, { spec: { loadBalancerSourceRanges: ["10.0.0.0/8"] } });
   await setHost("a1");
+  assert.match(await ok(INSTALL), /^- Service causeway-gossip has the public address 8\.8\.8\.8$/m);
   assert.match(await ok(`${INSTALL} --internal`), /! AWS cannot change/);
   const [step] =
     /kubectl .* replace .*/.exec(await ok(INSTALL)) ?? assert.fail("the repeated command has no step");
