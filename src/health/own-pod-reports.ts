@@ -1,9 +1,8 @@
 // What the health check reports about the pods of this cluster.
-import type { Coverage, Finding, FindingsOf } from "../model/health.ts";
+import type { Coverage, Finding } from "../model/health.ts";
 import type { ImportedCluster } from "../model/imported-service.ts";
 import { formatHostPort } from "../model/network/host-port.ts";
 import { MAX_LISTED, type OwnPodsView, type UnexplainedPort } from "../model/path.ts";
-import { samplesOf } from "../resolve/table/compact-endpoints.ts";
 import type { Table } from "../resolve/table/table.ts";
 import { type Control, explainFailure, isConfirmed, isRefusing, isWhollySilent } from "./conclusions.ts";
 import { Findings } from "./findings.ts";
@@ -32,11 +31,9 @@ export function viewOfOwnPods(facts: OwnFacts): OwnPodsView {
     groups.values().flatMap(describeUnexplained),
     ({ kind }) => kind,
   );
-  // Omit the finding about a node without pods. It is kept only for new pods there, and affects no client.
-  const current = findings.filter(({ node }) => node === undefined || peer?.pods.byName.get(node)?.size);
   const refusals = findings.filter(({ mayBeIntended, isRecovering }) => mayBeIntended && !isRecovering);
   return {
-    findings: current.filter(({ mayBeIntended }) => !mayBeIntended).slice(0, MAX_LISTED),
+    findings: findings.filter(({ mayBeIntended }) => !mayBeIntended).slice(0, MAX_LISTED),
     unexplained: [...silent, ...unused].slice(0, MAX_LISTED),
     silentNodes: Array.from(silentNodes.values().take(MAX_LISTED), ({ name }) => name).sort(),
     silentPods: silentPods.map(({ group, host, port }) => ({ service: group!.service.name, host, port })),
@@ -56,21 +53,18 @@ function describeUnexplained(group: Group): readonly UnexplainedPort[] {
   return group.hasResponded && group.isPortUsed ? [{ ...port, kind: "silent" }] : [];
 }
 
-/** The nodes that this replica would blame if they were those of a peer, and that keep their traffic. */
-function listSilentNodes({ peer, findings, control }: OwnFacts): IteratorObject<Node> {
+/** The nodes whose pods have fallen silent, and that this replica would blame if they were those of a peer. */
+function listSilentNodes({ peer, control }: OwnFacts): IteratorObject<Node> {
   if (peer === undefined) return [].values();
-  const blamed = new Set(findings.map(({ node }) => node));
   return peer.pods.nodes
     .values()
-    .filter(
-      (node) => isConfirmed(node, peer) && !blamed.has(node.name) && node.sample().some(hasFallenSilent),
-    )
+    .filter((node) => isConfirmed(node, peer) && node.sample().some(hasFallenSilent))
     .filter((node) => explainFailure(node, peer, control, undefined) !== undefined);
 }
 
 /** The pods that have fallen silent and keep their traffic, except those that are reported with their node or their whole service. */
 function listSilentPods(
-  { peer, findings, table }: OwnFacts,
+  { peer, findings }: OwnFacts,
   silentNodes: ReadonlySet<Node>,
 ): IteratorObject<Target> {
   if (peer === undefined) return [].values();
@@ -79,8 +73,7 @@ function listSilentPods(
     const group = pod.group!;
     if (node && silentNodes.has(node)) return true;
     if (isWhollySilent(group) && describeUnexplained(group).length > 0) return true;
-    if (node === undefined && isMarkedAsFailed(pod, table)) return true;
-    const endpoint = { address, family: group.family, ...(node && { node: node.name }) };
+    const endpoint = { address, family: group.family };
     const findingsOf = Findings.of(findings).forService(group.service.name);
     const found = findingsOf?.(endpoint, [{ name: group.portName, protocol: "TCP", port }]) ?? [];
     return found.some(({ isRecovering }) => !isRecovering);
@@ -88,14 +81,6 @@ function listSilentPods(
   return peer.silentPods
     .values()
     .filter((pod) => hasFallenSilent(pod) && isConfirmed(pod, peer) && !isReported(pod));
-}
-
-/** The target of a hand-written EndpointSlice has no node, so only the resolver knows whether the finding about a node covers it. */
-function isMarkedAsFailed({ host, group }: Target, table: Table): boolean {
-  const own = table.get(group!.service.name)?.clusters.find(({ own }) => own);
-  return (own ? samplesOf(own) : []).some(
-    ({ endpoint, failure }) => endpoint.address === host && failure !== undefined && failure !== "recovering",
-  );
 }
 
 /**
@@ -106,9 +91,9 @@ export function withLocalFailures(
   coverage: Coverage,
   facts: OwnFacts,
   groups: readonly Group[],
-  { endpoints }: ImportedCluster,
-  findingsOf: FindingsOf | undefined,
+  { record, endpoints }: ImportedCluster,
 ): Coverage {
+  const findingsOf = Findings.of(facts.findings).forService(record.service);
   const isFailure = ({ isRecovering, mayBeIntended }: Finding) => !isRecovering && !mayBeIntended;
   const hasFinding = endpoints.some(
     ({ endpoint, ports }) => endpoint.ready && findingsOf?.(endpoint, ports).some(isFailure),
@@ -123,8 +108,8 @@ export function withLocalFailures(
 }
 
 /**
- * Whether a node or the pods of a service are no longer reported as failed, although they have not responded again. This happens when most
- * nodes stop responding: the check then assumes that a NetworkPolicy blocks it.
+ * Whether a node or the pods of a service are no longer reported as failed, although they have not responded again. This happens when
+ * other pods fall silent too, because the check then has nothing to compare them with.
  * @param groups the groups of the service. Ignored if `node` is set
  */
 export function hasLapsed(
@@ -147,7 +132,7 @@ export function findLapsedAddresses(groups: readonly Group[]): ReadonlySet<strin
 }
 
 function isPodLapsed(pod: Target, group: Group): boolean {
-  return [pod, pod.node, group].some((scope) => isLapsed(group.peer, scope));
+  return [pod, group].some((scope) => isLapsed(group.peer, scope));
 }
 
 function isLapsed(peer: Peer, scope: Scope | undefined): boolean {

@@ -21,7 +21,7 @@ export interface Situation {
   readonly result: ImportedService | undefined;
   /** The problems that the same detectors find now, of any severity. */
   readonly problems: readonly Problem[];
-  readonly health: HealthCheck;
+  readonly health: Pick<HealthCheck, "hasLapsed">;
   readonly hasPauseJustBegun: boolean;
 }
 
