@@ -24,7 +24,8 @@ export function viewOfOwnPods(facts: OwnFacts): OwnPodsView {
   const silentNodes = new Set(listSilentNodes(facts));
   const silentPods = listSilentPods(facts, silentNodes).take(MAX_LISTED).toArray();
   // A group stays unexplained until all its pods respond again. Once some do, the warning about the others is more exact.
-  const partlySilent = new Set(silentPods.map(({ group }) => group));
+  const onSilentNodes = [...silentNodes].flatMap(({ targets }) => targets.filter(({ pool }) => !pool.streak));
+  const partlySilent = new Set([...silentPods, ...onSilentNodes].map(({ group }) => group));
   const groups = (peer?.unexplained ?? new Set<Group>()).difference(partlySilent);
   // Unused ports can stay for months, and must not displace a warning.
   const { silent = [], unused = [] } = Object.groupBy(

@@ -47,7 +47,11 @@ function open() {
   const { signal } = new AbortController();
   const log = new ResolutionLog({
     self: EAST,
-    health: () => ({ hasLapsed: () => false, findLapsedAddresses: () => new Set() }),
+    health: () => ({
+      evidenceAgainst: () => undefined,
+      hasLapsed: () => false,
+      findLapsedAddresses: () => new Set(),
+    }),
     groupedLog: new GroupedLog({ log: pino({ level: "info" }, { write }), clock, signal }),
     clock,
     shifts,
