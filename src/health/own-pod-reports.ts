@@ -4,7 +4,7 @@ import type { ImportedCluster } from "../model/imported-service.ts";
 import { formatHostPort } from "../model/network/host-port.ts";
 import { MAX_LISTED, type OwnPodsView, type UnexplainedPort } from "../model/path.ts";
 import type { Table } from "../resolve/table/table.ts";
-import { type Control, explainFailure, isConfirmed, isRefusing, isWhollySilent } from "./conclusions.ts";
+import { explainNode, isConfirmed, isRefusing, isWhollySilent } from "./conclusions.ts";
 import { Findings } from "./findings.ts";
 import { hasFallenSilent } from "./own-pods.ts";
 import type { Group, Node, Peer, Scope, Target } from "./scopes.ts";
@@ -14,14 +14,13 @@ interface OwnFacts {
   readonly peer: Peer | undefined;
   /** The leader's findings. */
   readonly findings: readonly Finding[];
-  readonly control: Control;
   readonly movesTraffic: boolean;
   readonly table: Table;
 }
 
 export function viewOfOwnPods(facts: OwnFacts): OwnPodsView {
   const { peer, findings, movesTraffic, table } = facts;
-  const silentNodes = new Set(listSilentNodes(facts));
+  const silentNodes = new Set(listSilentNodes(peer));
   const silentPods = listSilentPods(facts, silentNodes).take(MAX_LISTED).toArray();
   // A group stays unexplained until all its pods respond again. Once some do, the warning about the others is more exact.
   const onSilentNodes = [...silentNodes].flatMap(({ targets }) => targets.filter(({ pool }) => !pool.streak));
@@ -54,13 +53,19 @@ function describeUnexplained(group: Group): readonly UnexplainedPort[] {
   return group.hasResponded && group.isPortUsed ? [{ ...port, kind: "silent" }] : [];
 }
 
-/** The nodes whose pods have fallen silent, and that this replica would blame if they were those of a peer. */
-function listSilentNodes({ peer, control }: OwnFacts): IteratorObject<Node> {
+/**
+ * The nodes that this replica would blame if they were those of a peer. Pods of several namespaces must have fallen silent there. Otherwise
+ * one NetworkPolicy can explain the silence, and the warning is about the services.
+ */
+function listSilentNodes(peer: Peer | undefined): IteratorObject<Node> {
   if (peer === undefined) return [].values();
+  const countNamespaces = (node: Node) =>
+    new Set(node.sample().flatMap((pod) => (hasFallenSilent(pod) ? pod.group!.namespace : []))).size;
   return peer.pods.nodes
     .values()
-    .filter((node) => isConfirmed(node, peer) && node.sample().some(hasFallenSilent))
-    .filter((node) => explainFailure(node, peer, control, undefined) !== undefined);
+    .filter(
+      (node) => isConfirmed(node, peer) && countNamespaces(node) > 1 && explainNode(node, peer, undefined),
+    );
 }
 
 /** The pods that have fallen silent and keep their traffic, except those that are reported with their node or their whole service. */
@@ -99,7 +104,7 @@ export function withLocalFailures(
   const hasFinding = endpoints.some(
     ({ endpoint, ports }) => endpoint.ready && findingsOf?.(endpoint, ports).some(isFailure),
   );
-  const silent = new Set(listSilentNodes(facts));
+  const silent = new Set(listSilentNodes(facts.peer));
   const isOnSilentNode = groups.some(({ targets }) => targets.some(({ node }) => node && silent.has(node)));
   return {
     ...coverage,

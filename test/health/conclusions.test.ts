@@ -179,7 +179,11 @@ for (const [situation, isBlamed, ...changes] of [
     fail(scene.group);
     respond(scene.peer.pods, 2_000);
     for (const change of changes) change(scene);
-    assert.deepEqual(explain(scene, scene.group), isBlamed ? { cause: "noRoute", ...CART_PORT } : undefined);
+    const evidence = scene.group.kind === "external" ? "earlierResponses" : "daemons";
+    assert.deepEqual(
+      explain(scene, scene.group),
+      isBlamed ? { cause: "noRoute", evidence, ...CART_PORT } : undefined,
+    );
   });
 }
 
@@ -199,8 +203,8 @@ function silentNode(): Scene {
   return scene;
 }
 
-const WHOLE_NODE = { cause: "noRoute", node: "node-1" } as const;
-const ONLY_SHOP = { cause: "silent", node: "node-1", namespace: "shop" } as const;
+const WHOLE_NODE = { cause: "noRoute", node: "node-1", evidence: "otherNodes" } as const;
+const ONLY_SHOP = { cause: "silent", node: "node-1", evidence: "otherNodes", namespace: "shop" } as const;
 
 test("explainFailure blames a node for one namespace, and for all once a second one is silent there", () => {
   const scene = silentNode();
@@ -216,25 +220,29 @@ test("explainFailure blames a node for one namespace, and for all once a second 
   assert.deepEqual(explain(scene, scene.node), ONLY_SHOP);
 });
 
-test("explainFailure counts a service that is only on silent nodes, if it failed with the node and other pods respond", () => {
-  const explainWith = ({ hasWorked = true, fromMs = 0, othersUntilMs = 2_000, second = "silent" }) => {
+test("explainFailure counts a service that is only on a silent node, if it failed with the node and no pod elsewhere did", () => {
+  const explainWith = ({ hasWorked = true, fromMs = 0, othersUntilMs = 2_000, elsewhere = "nothing" }) => {
     const scene = silentNode();
     scene.keepResponding();
     respond(scene.peer.pods, othersUntilMs);
-    const bank = scene.addGroup("bank");
+    const [bank, other] = [scene.addGroup("bank"), new Node("node-2")];
+    scene.peer.pods.nodes.add(other);
     (hasWorked ? fail : miss)(scene.addPod(bank, scene.node), { fromMs });
-    const node = second === "VM" ? undefined : new Node("node-2");
-    scene.addPod(bank, node);
-    if (node && second === "silent") fail(node);
+    if (elsewhere === "a replica") scene.addPod(bank, other);
+    if (elsewhere === "a VM") scene.addPod(bank, undefined);
+    const silenceMs = { "a new silence": -10_000, "an old silence": -10_001 }[elsewhere];
+    if (silenceMs) fail(scene.addPod(scene.addGroup("blog"), other), { fromMs: silenceMs });
     return explain(scene, scene.node);
   };
-  assert.deepEqual(explainWith({}), WHOLE_NODE);
+  for (const change of [{}, { elsewhere: "an old silence" }])
+    assert.deepEqual(explainWith(change), WHOLE_NODE);
   for (const change of [
     { hasWorked: false },
     { fromMs: -1 },
     { othersUntilMs: 1_999 },
-    { second: "working" },
-    { second: "VM" },
+    { elsewhere: "a replica" },
+    { elsewhere: "a VM" },
+    { elsewhere: "a new silence" },
   ])
     assert.deepEqual(explainWith(change), ONLY_SHOP, JSON.stringify(change));
 });
@@ -300,7 +308,7 @@ test("missingEvidence names the service of a silent pod, until that has a result
   assert.deepEqual(missingEvidence(group, peer), []);
 });
 
-test("missingEvidence names silent services of two namespaces for a node, and the other pods of the peer", () => {
+test("missingEvidence names silent services of two namespaces for a node", () => {
   const scene = silentNode();
   const add = (namespace: string) => scene.addPod(scene.addGroup(namespace), scene.node);
   add("working");
@@ -309,7 +317,7 @@ test("missingEvidence names silent services of two namespaces for a node, and th
   const names = missingEvidence(scene.node, scene.peer).map((each) =>
     "namespace" in each ? each.namespace : each,
   );
-  assert.deepEqual(names, ["shop", "bank", scene.peer.pods]);
+  assert.deepEqual(names, ["shop", "bank"]);
 });
 
 test("isHiddenByPath hides all failures behind a broken path, except those of some VMs of a service", () => {

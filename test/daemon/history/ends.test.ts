@@ -42,51 +42,71 @@ for (const [what, end] of [
     assert.deepEqual(rest, [end]);
   });
 
-for (const [what, result] of [
-  ["node is silent", "timedOut"],
-  ["program refuses", "refused"],
-] as const)
-  for (const seconds of [6, 20])
-    test(`a pod whose ${what} has not recovered because the leader's node is cut off for ${seconds} s`, async () => {
-      const WEB = parseServiceName("shop/web");
-      await using east = new RecordingCluster();
-      east.network = new Network(east.clock, seededRandom("pods"));
-      east.cluster.setRules(CART, DEFAULT_RULES);
-      east.cluster.setPods(CART, PODS.slice(2));
-      east.cluster.serve(WEB, false);
-      east.cluster.setPods(
-        WEB,
-        PODS.map((pod) => ({ ...pod, address: `${pod.address}0` })),
-      );
-      await east.start();
-      await east.pass(20);
-      let isCutOff = false;
-      east.network.fail(() => isCutOff);
-      const repair = east.network.fail(({ host }) => host.startsWith("10.1.2."), result);
-      await east.pass(30);
-      isCutOff = true;
-      await east.pass(seconds);
-      isCutOff = false;
-      await east.pass(60);
-      const listRecoveries = async () =>
-        (await linesWith(east, "✓")).filter((line) => !line.includes("NodePodsSilent"));
-      assert.deepEqual(await listRecoveries(), []);
-      const events = east.api.keys("events").map((key) => text(east.api.get("events", key)!.message));
-      const returns = events.filter((each) => each.startsWith("Traffic moved from west"));
-      // A short outage does not end the finding of a pod that refuses.
-      assert.equal(returns.length, result === "refused" && seconds === 6 ? 0 : 1);
-      for (const event of returns) assert.match(event, /the failed pods have not responded/);
-      // The failed pod is the only one of cart, and one of three of web.
-      assert.doesNotMatch(east.logged.join(""), /respond again/);
-      assert.equal(/but have not responded/.test(east.logged.join("")), returns.length > 0);
-      repair();
-      await east.pass(120);
-      assert.match(east.logged.join(""), /endpoints respond again/);
-      assert.match(
-        (await listRecoveries()).toSorted().join("\n"),
-        /^✓ EndpointsUnreachable of east is over\n✓ shop\/cart: Traffic moved from west .*$/,
-      );
-    });
+for (const seconds of [6, 20])
+  test(`a pod that refuses has not recovered because the leader's node is cut off for ${seconds} s`, async () => {
+    const WEB = parseServiceName("shop/web");
+    await using east = new RecordingCluster();
+    east.network = new Network(east.clock, seededRandom("pods"));
+    east.cluster.setRules(CART, DEFAULT_RULES);
+    east.cluster.setPods(CART, PODS.slice(2));
+    east.cluster.serve(WEB, false);
+    east.cluster.setPods(
+      WEB,
+      PODS.map((pod) => ({ ...pod, address: `${pod.address}0` })),
+    );
+    await east.start();
+    await east.pass(20);
+    let isCutOff = false;
+    east.network.fail(() => isCutOff);
+    const repair = east.network.fail(({ host }) => host.startsWith("10.1.2."), "refused");
+    await east.pass(30);
+    isCutOff = true;
+    await east.pass(seconds);
+    isCutOff = false;
+    await east.pass(60);
+    const listRecoveries = () => linesWith(east, "✓");
+    assert.deepEqual(await listRecoveries(), []);
+    const events = east.api.keys("events").map((key) => text(east.api.get("events", key)!.message));
+    const returns = events.filter((each) => each.startsWith("Traffic moved from west"));
+    // A short outage does not end the finding of a pod that refuses.
+    assert.equal(returns.length, seconds === 6 ? 0 : 1);
+    for (const event of returns) assert.match(event, /the failed pods have not responded/);
+    // The failed pod is the only one of cart, and one of three of web.
+    assert.doesNotMatch(east.logged.join(""), /respond again/);
+    assert.equal(/but have not responded/.test(east.logged.join("")), returns.length > 0);
+    repair();
+    await east.pass(120);
+    assert.match(east.logged.join(""), /endpoints respond again/);
+    assert.match(
+      (await listRecoveries()).toSorted().join("\n"),
+      /^✓ EndpointsUnreachable of east is over\n✓ shop\/cart: Traffic moved from west .*$/,
+    );
+  });
+
+test("a silent node has not recovered because the leader's node is cut off", async () => {
+  const WEB = parseServiceName("blog/web");
+  await using east = new RecordingCluster();
+  east.network = new Network(east.clock, seededRandom("pods"));
+  east.api.put("namespaces", { metadata: { name: "blog" } });
+  east.cluster.setPods(CART, PODS);
+  east.cluster.serve(WEB, false);
+  east.cluster.setPods(
+    WEB,
+    PODS.map((pod) => ({ ...pod, address: `${pod.address}0` })),
+  );
+  await east.start();
+  await east.pass(20);
+  const repair = east.network.fail(({ host }) => host.startsWith("10.1.2."));
+  await east.pass(30);
+  const reconnect = east.network.fail(() => true);
+  await east.pass(20);
+  reconnect();
+  await east.pass(60);
+  assert.deepEqual(await linesWith(east, "✓"), []);
+  repair();
+  await east.pass(30);
+  assert.deepEqual(await linesWith(east, "✓"), ["✓ NodePodsSilent is over"]);
+});
 
 for (const [what, pods, inconclusive, end] of [
   ["the node responds", PODS, [], "✓ NodeDown is over"],

@@ -28,8 +28,6 @@ const TICK_MS = 500;
 const LISTED_MS = 2_000;
 /** The daemon has tried all pods, and the last activity has had its effects. */
 const CALM_MS = 20_000;
-/** For this time after its start, the description of the situation mentions an outage of the leader's node. */
-const RECENT_OUTAGE_MS = 60_000;
 const SERVICES = [CART, ...["blog/web", "bank/api", "shop/search"].map(parseServiceName)];
 const HOST_SERVICE = parseServiceName("edge/ingress");
 const PORTS: readonly PodPort[] = [
@@ -39,8 +37,8 @@ const PORTS: readonly PodPort[] = [
 const TODAY = await loadVersion();
 
 /**
- * A day on which harmless things overlap in east. Each ready pod works for its clients all day, so apart from the stated limits, none
- * may lose its traffic, and nothing may be critical. Each step begins an activity, while earlier ones may still run.
+ * A day on which harmless things overlap in east. Each ready pod works for its clients all day, so none may lose its traffic. Apart
+ * from the stated limit, nothing may be critical. Each step begins an activity, while earlier ones may still run.
  */
 export class HarmlessWorld implements AsyncDisposable {
   readonly steps: string[] = [];
@@ -57,10 +55,6 @@ export class HarmlessWorld implements AsyncDisposable {
   readonly #dueMs = new Map<Activity, number>();
   /** The pods of each workload, as the EndpointSlices list them. */
   readonly #published = new Map<Workload, string>();
-  /** When the leader's node was last cut off. */
-  #cutOffMs = -Infinity;
-  /** Whether a daemon has started since a node began to look failed. That daemon may have restored a finding. */
-  #mayHaveRestored = false;
 
   constructor(seed: string, { isJudged = true } = {}) {
     const [random, clock] = [seededRandom(seed), this.#clock];
@@ -161,8 +155,6 @@ export class HarmlessWorld implements AsyncDisposable {
 
   #note(step: string): void {
     this.steps.push(`${this.#clock.now() / 1_000} s: ${step}`);
-    if (step.includes(" is cut off ")) this.#cutOffMs = this.#clock.now();
-    if (/^(the daemon restarts|a follower starts) /.test(step)) this.#mayHaveRestored = true;
   }
 
   #textOf({ service, pods, hasElection, blockedResult }: Workload): string {
@@ -180,16 +172,12 @@ export class HarmlessWorld implements AsyncDisposable {
 
   #describe(): string {
     const isSilent = this.#workloads.all.flatMap(listReady).some((pod) => this.#replicas.isHidden(pod));
-    const limit = this.#limits.isAnyNodeExcused ? ", and one node looks failed" : "";
     const isUntried = this.#workloads.all.flatMap(listReady).some((pod) => this.#replicas.isUntried(pod));
     const untried = isUntried ? "; some pods have never responded" : "";
     const elections = this.#workloads.all
       .filter(({ hasElection }) => hasElection)
       .map(({ service }) => `; ${service} has an election`);
-    const restored = this.#mayHaveRestored ? "; a daemon has started while a node looked failed" : "";
-    const isAfterOutage = this.#clock.now() < this.#cutOffMs + RECENT_OUTAGE_MS;
-    const outage = isAfterOutage ? "; the leader's node was cut off in the last minute" : "";
-    return `in east: ${isSilent ? "some pods are silent for a daemon" : "no trouble"}${limit}${untried}${elections.join("")}${restored}${outage}; ${this.steps.at(-1)}`;
+    return `in east: ${isSilent ? "some pods are silent for a daemon" : "no trouble"}${untried}${elections.join("")}; ${this.steps.at(-1)}`;
   }
 
   async #run(forMs: number): Promise<void> {
@@ -205,7 +193,6 @@ export class HarmlessWorld implements AsyncDisposable {
       this.#replicas.sendLog();
       await this.#clock.advance(TICK_MS);
       this.#limits.update();
-      this.#mayHaveRestored &&= this.#limits.isAnyNodeExcused;
       if (this.#isJudged) this.#check();
     }
   }
@@ -233,9 +220,7 @@ export class HarmlessWorld implements AsyncDisposable {
   }
 
   #checkTraffic(workload: Workload): void {
-    const expected = listReady(workload).filter(
-      (pod) => this.#clock.now() - pod.readyMs >= LISTED_MS && !this.#limits.mayLoseTraffic(workload, pod),
-    );
+    const expected = listReady(workload).filter((pod) => this.#clock.now() - pod.readyMs >= LISTED_MS);
     for (const { name, targetPort } of this.#ports) {
       // Most pods of such a service refuse at that port, and the elected pod may still be held for its former refusals.
       if (targetPort === ELECTED_PORT && workload.hasElection) continue;

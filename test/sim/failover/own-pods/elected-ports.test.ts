@@ -135,6 +135,17 @@ for (const [what, listening, forMs] of [
   });
 }
 
+test("a daemon that restarts while all pods listen learns again that their port is shared", async () => {
+  await using scene = await startEnsemble(false, ATTACHED);
+  listenAt(scene, ...PODS);
+  await scene.run(ENDPOINT_MS);
+  await scene.restart();
+  await scene.run(ENDPOINT_MS);
+  listenAt(scene, PODS[0]!);
+  await scene.run(ENDPOINT_MS);
+  assert.ok((await scene.listProblems()).includes(`critical FailedEndpointsInUse Service ${CART}`));
+});
+
 test("a restart during a long election does not make the elected port critical afterwards", async () => {
   await using scene = await startEnsemble(false, ATTACHED);
   await scene.run(ENDPOINT_MS);

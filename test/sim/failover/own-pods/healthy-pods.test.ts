@@ -58,6 +58,18 @@ test("a canary behind an old policy keeps its traffic beside a service that a ne
   await expectAtHome(scene, [...cart, ...canary]);
 });
 
+for (const [what, cart, web] of [
+  ["some pods of a service", THREE.cart, podsOn(2, 1, 2, 4)],
+  ["all pods of two namespaces", podsOn(1, 3), podsOn(2, 3)],
+] as const)
+  test(`new policies for ${what} that are alone on their node move no traffic, also after a restart`, async () => {
+    await using scene = await startScene({ cart, web, api: podsOn(3, 1, 2, 4) });
+    scene.network.fail(onNodes(3));
+    await expectAtHome(scene, cart, 60_000);
+    await scene.restart();
+    await expectAtHome(scene, cart);
+  });
+
 test("pods keep their traffic if a new policy selects two of three", async () => {
   await using scene = await startScene(THREE);
   scene.network.fail(among(THREE.cart.slice(1)));
@@ -167,22 +179,20 @@ test("a pod with hostNetwork keeps its traffic on a node whose pod network is br
   });
   scene.network.fail(onNodes(3));
   await expectAtHome(scene, cart);
-  assert.deepEqual(scene.reached(WEB), ["10.1.1.2", "10.1.2.2"]);
-  assert.equal(scene.daemon.pipeline.health.coverageOf(CART, EAST).hasFailedPods, undefined);
+  const { hasFailedPods, isOnSilentNode } = scene.daemon.pipeline.health.coverageOf(CART, EAST);
+  assert.deepEqual([hasFailedPods, isOnSilentNode], [undefined, undefined]);
 });
 
 for (const [what, isBlocked] of [
   ["all nodes", isLocal],
   ["all nodes but the leader's", onNodes(2, 3, 4, 5)],
 ] as const) {
-  test(`two nodes get their traffic back once a policy that reached them early applies to ${what}`, async () => {
+  test(`two nodes keep their traffic if a policy reaches them long before it applies to ${what}`, async () => {
     await using scene = await startScene(FIVE);
     scene.network.fail(onNodes(4, 5));
-    await scene.run(12_000);
-    assert.ok(!scene.reached().includes("10.1.5.1"));
+    await expectAtHome(scene, FIVE.cart, 12_000);
     scene.network.fail(isBlocked);
-    await scene.run(ENDPOINT_MS);
-    await expectAtHome(scene, FIVE.cart, ENDPOINT_MS);
+    await expectAtHome(scene, FIVE.cart);
     await scene.restart();
     await expectAtHome(scene, FIVE.cart, ENDPOINT_MS);
   });
@@ -250,18 +260,3 @@ for (const [what, nodes, disturb] of [
     await disturb(scene);
     await expectAtHome(scene, cart, 40_000);
   });
-
-test("a canary is no evidence against a repaired node, even if the daemon has restarted during its hold", async () => {
-  await using scene = await startScene({ cart: THREE.cart, api: podsOn(3, 1, 3, 4) });
-  const repair = scene.network.fail(onNodes(2));
-  await scene.run(15_000);
-  repair();
-  await scene.run(5_000);
-  scene.network.fail(among(THREE.cart));
-  await scene.restart();
-  await scene.run(120_000);
-  const pods = [...THREE.cart, ...podsOn(9, 4)];
-  scene.cluster.setPods(CART, pods);
-  await scene.run(ENDPOINT_MS);
-  await expectAtHome(scene, pods, 90_000);
-});

@@ -50,22 +50,6 @@ test("clients leave local pods that refuse, also across a restart, and the expor
   assert.deepEqual(await scene.listProblems(), []);
 });
 
-test("clients leave the pods of a local node whose pod network fails, also across a restart, and explain says why", async () => {
-  await using scene = await start();
-  scene.network.fail(among(OWN.slice(2)));
-  await scene.run(ENDPOINT_MS);
-  const { endpoints, checked, path } = explainOwnPods(scene);
-  assert.equal(endpoints[2]!.because, "it cannot be reached by this cluster's health check");
-  assert.deepEqual([checked?.hasFailedPods, path], [true, undefined]);
-  await scene.restart();
-  await scene.run(ENDPOINT_MS, () =>
-    assert.deepEqual(
-      scene.reached().filter((each) => each.startsWith("10.1.")),
-      ["10.1.1.1", "10.1.2.1"],
-    ),
-  );
-});
-
 test("a pause returns the traffic to local pods that refuse only the daemon", async () => {
   await using scene = await start();
   scene.network.fail(among(OWN), "refused");
@@ -97,7 +81,7 @@ test("a node-local service keeps its pods, and is reported as critical only if t
   const { writes } = scene.cluster;
   const repair = scene.network.fail(among(OWN.slice(2)));
   await scene.run(ENDPOINT_MS);
-  assert.deepEqual(await scene.listProblems(), [FAILED_PODS]);
+  assert.deepEqual(await scene.listProblems(), [`warning EndpointsSilent ${CART}`]);
   repair();
   await scene.run(ENDPOINT_MS);
   scene.network.fail(among(OWN.slice(2)), "refused");

@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ATTACH_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
 import { adviceOf } from "../../../../src/problems/next-step.ts";
-import { among } from "../../../health/world.ts";
+import { addressesOf, among } from "../../../health/world.ts";
 import { CART, EAST, makeEndpoint } from "../../../resolve/builders.ts";
 import { expectAtHome, listOwnPodProblems, onNodes, podsOn, startScene, WEB } from "./local-layout.ts";
-import { ENDPOINT_MS } from "./own-scene.ts";
+import { ENDPOINT_MS, type OwnScene } from "./own-scene.ts";
 
 const THREE = { cart: podsOn(1, 1, 2, 3), web: podsOn(2, 1, 2, 3) };
 const ATTACHED = { [ATTACH_ANNOTATION]: "cart" };
-const FAILED_PODS = `warning EndpointsUnreachable ${EAST}`;
+const SILENT_NODE = `warning NodePodsSilent ${EAST}`;
 
 test("a single silent pod keeps its traffic, and a warning names it and both causes until it responds", async () => {
   await using scene = await startScene(THREE);
@@ -43,61 +43,54 @@ test("if too few nodes respond to blame a silent VM, the warning has a step that
   assert.deepEqual([scene.reached().includes(second.address), await scene.listProblems()], [false, []]);
 });
 
-test("a pod of an operator's own EndpointSlice is not said to keep its traffic after clients have left its node", async () => {
-  await using scene = await startScene({
-    cart: [],
-    web: THREE.web,
-    api: podsOn(3, 1, 2, 3),
-    prepare: ({ cluster }) => cluster.setMachines(CART, THREE.cart),
+for (const [what, prepare] of [
+  ["whose services respond elsewhere", () => {}],
+  ["with an attached Service", ({ cluster }: OwnScene) => cluster.annotate("cart", ATTACHED)],
+] as const)
+  test(`a silent node ${what} keeps its traffic, and a warning names it until it responds`, async () => {
+    await using scene = await startScene({ ...THREE, prepare });
+    const repair = scene.network.fail(onNodes(3));
+    await scene.run(6_000);
+    assert.deepEqual([scene.reached(), await scene.listProblems()], [addressesOf(THREE.cart), [SILENT_NODE]]);
+    assert.match(listOwnPodProblems(scene)[0]!.message, /node node-3 .*keep their traffic.*NetworkPolicy/);
+    repair();
+    await scene.run(6_000);
+    assert.deepEqual(await scene.listProblems(), []);
   });
+
+test("one namespace's policy for pods that are alone on their node causes a warning about the service, and none about the node", async () => {
+  await using scene = await startScene({ cart: THREE.cart, web: podsOn(2, 1, 2) });
   scene.network.fail(onNodes(3));
-  await scene.run(20_000);
-  assert.deepEqual([scene.reached(), await scene.listProblems()], [["10.1.1.1", "10.1.2.1"], [FAILED_PODS]]);
+  await expectAtHome(scene, THREE.cart);
+  assert.deepEqual(await scene.listProblems(), [`warning EndpointsSilent ${CART}`]);
+  assert.match(listOwnPodProblems(scene)[0]!.message, /10\.1\.3\.1:8080 .*the network of its node/);
 });
 
-test("the warning about a broken node ends when its pods are gone, and new pods there get no traffic", async () => {
-  await using scene = await startScene({ cart: THREE.cart });
-  scene.network.fail(onNodes(3));
-  await scene.run(ENDPOINT_MS);
-  assert.deepEqual(await scene.listProblems(), [FAILED_PODS]);
-  scene.cluster.setPods(CART, podsOn(1, 1, 2, 4));
-  await scene.run(2_000);
-  assert.deepEqual(await scene.listProblems(), []);
-  scene.cluster.setPods(CART, [...podsOn(1, 1, 2, 4), ...podsOn(2, 3)]);
-  await scene.run(2_000);
-  assert.deepEqual(
-    [scene.reached().includes("10.1.3.2"), await scene.listProblems()],
-    [false, [FAILED_PODS]],
-  );
-});
-
-test("timeouts of a node are not critical for an attached Service, and no message advises deleting its pods", async () => {
-  await using scene = await startScene({
-    ...THREE,
-    prepare: ({ cluster }) => cluster.annotate("cart", ATTACHED),
-  });
-  scene.network.fail(onNodes(3));
-  await scene.run(ENDPOINT_MS);
-  assert.deepEqual(await scene.listProblems(), [`warning EndpointsSilent Service ${CART}`, FAILED_PODS]);
-  for (const { message } of (await scene.readOutputs()).problems) assert.doesNotMatch(message, /delete/);
-});
-
-test("timeouts of a node are not critical for a service that has all its pods there", async () => {
+test("the timeouts of a node are not critical for a service that has all its pods there", async () => {
   await using scene = await startScene({ ...THREE, web: podsOn(2, 3) });
   scene.network.fail(onNodes(3));
   await scene.run(ENDPOINT_MS);
-  assert.deepEqual(await scene.listProblems(), [
-    `warning EndpointsSilent ${WEB}`,
-    FAILED_PODS,
-    `warning LastResort ${WEB}`,
-  ]);
+  assert.deepEqual(await scene.listProblems(), [`warning EndpointsSilent ${WEB}`, SILENT_NODE]);
 });
 
-test("timeouts of a node are not critical if the limit for overloads keeps some of its pods in use", async () => {
-  const crowded = [1, 2, 3, 4, 5].flatMap((number) => podsOn(number, 3));
-  await using scene = await startScene({ cart: [...podsOn(1, 1, 2), ...crowded] });
-  scene.network.fail((address) => onNodes(3)(address) && address.port === 8080);
+test("after an outage of the leader's node, status reports a silent node again, and not the services that respond elsewhere", async () => {
+  await using scene = await startScene(THREE);
+  scene.network.fail(onNodes(3));
   await scene.run(ENDPOINT_MS);
-  assert.equal(scene.reached().filter((host) => onNodes(3)({ host, port: 8080 })).length, 1);
-  assert.deepEqual(await scene.listProblems(), [FAILED_PODS]);
+  const reconnect = scene.network.fail(among([...THREE.cart, ...THREE.web]));
+  await scene.run(20_000);
+  reconnect();
+  await scene.run(20_000);
+  assert.deepEqual(await scene.listProblems(), [SILENT_NODE]);
+  assert.equal(scene.daemon.pipeline.health.coverageOf(CART, EAST).isChecked, true);
+});
+
+test("the warning about a silent node ends when its pods are gone", async () => {
+  await using scene = await startScene(THREE);
+  scene.network.fail(onNodes(3));
+  await scene.run(ENDPOINT_MS);
+  scene.cluster.setPods(CART, podsOn(1, 1, 2, 4));
+  scene.cluster.setPods(WEB, podsOn(2, 1, 2, 4));
+  await scene.run(2_000);
+  assert.deepEqual(await scene.listProblems(), []);
 });
