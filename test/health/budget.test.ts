@@ -4,7 +4,18 @@ import { type ClusterId, parseClusterId } from "../../src/model/names.ts";
 import type { Endpoint } from "../../src/model/record.ts";
 import { HTTP, WEST } from "../resolve/builders.ts";
 import { CHECK_PORT } from "./network.ts";
-import { addressesOf, among, CART_PODS, inWest, onNode, pod, podsOn, startWorld, World } from "./world.ts";
+import {
+  addressesOf,
+  among,
+  CART_PODS,
+  inWest,
+  LONE_NODE_MS,
+  onNode,
+  pod,
+  podsOn,
+  startWorld,
+  World,
+} from "./world.ts";
 
 const range = (length: number, first = 0) => Array.from({ length }, (_, at) => first + at);
 
@@ -32,7 +43,7 @@ const LAYOUTS: Readonly<Record<string, readonly (readonly Endpoint[])[]>> = {
   "six services with the same pods": range(6).map(() => podsOn(NODES, 10)),
   "one crowded service": [
     podsOn([1, 2, 3, 4], 200),
-    ...range(96, 5).map((n) => podsOn([n, 5 + ((n + 1) % 96)], 1, n)),
+    ...range(96, 5).map((n) => podsOn([n, 5 + ((n - 4) % 96)], 1, n)),
   ],
 };
 
@@ -43,9 +54,11 @@ for (const [layout, services] of Object.entries(LAYOUTS)) {
   const pods = [...new Map(services.flat().map((each) => [each.address, each])).values()];
   const zone = ({ host }: { host: string }) =>
     host.startsWith("10.2.") && Number(host.split(".")[2]) % 3 === 1;
+  // Single pods show the failure of one node, but a zone of them looks like new NetworkPolicies: see silent-nodes.test.ts.
+  const areSingle = services.every(({ length }) => length === 1);
   for (const [what, isAffected, result, withinMs] of [
-    ["a node", onNode(50), "timedOut", 5_400],
-    ["a zone", zone, "timedOut", 5_400],
+    ["a node", onNode(50), "timedOut", areSingle ? LONE_NODE_MS : 5_400],
+    ...(areSingle ? [] : ([["a zone", zone, "timedOut", 5_400]] as const)),
     ["the path", inWest, "timedOut", 5_000],
     ["some pods", among(pods.filter((_, at) => at % 97 === 0)), "refused", 9_600],
   ] as const)

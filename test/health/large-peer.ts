@@ -13,6 +13,8 @@ export interface Layout {
   readonly serviceCount: number;
   /** If true, each pod runs on a random node. Otherwise the pods are distributed round-robin. */
   readonly isRandom?: boolean;
+  /** If false, the nodes have no zone label. */
+  readonly hasZones?: boolean;
 }
 
 interface Placement {
@@ -32,7 +34,7 @@ export class LargePeer implements Disposable {
   readonly #placements = new Map<string, Placement>();
   #isZoneLost = false;
 
-  constructor({ nodeCount, podCount, serviceCount, isRandom }: Layout) {
+  constructor({ nodeCount, podCount, serviceCount, isRandom, hasZones = true }: Layout) {
     this.#zoneSize = Math.floor((nodeCount + 1) / 3);
     const random = seededRandom("layout 1");
     for (let service = 0; service < serviceCount; service += 1) {
@@ -41,7 +43,7 @@ export class LargePeer implements Disposable {
         const address = `10.${100 + (at >> 16)}.${(at >> 8) & 255}.${at & 255}`;
         const node = isRandom ? Math.floor(random() * nodeCount) : at % nodeCount;
         this.#placements.set(address, { service, node });
-        return pod(address, { node: `${node}` });
+        return pod(address, { node: `${node}`, ...(hasZones && { zone: `zone-${node % 3}` }) });
       });
       const name = `team-${service % NAMESPACES}/service-${service}`;
       this.#services.push(name);

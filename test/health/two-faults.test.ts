@@ -55,7 +55,7 @@ test("HealthCheck leaves a failed node for the pods of another namespace that re
   world.export("shop/cart", podsOn([2], 3));
   world.export("blog/web", podsOn([1, 2], 3, 20));
   await world.run(5_000);
-  assert.deepEqual(world.west.findings![0], { cause: "noRoute", node: "node-1" });
+  assert.deepEqual(world.west.findings![0], { cause: "noRoute", node: "node-1", evidence: "otherNodes" });
 });
 
 test("HealthCheck leaves a broken path although the control pods have just stopped listening", async () => {

@@ -42,7 +42,7 @@ for (const [what, end] of [
     assert.deepEqual(rest, [end]);
   });
 
-for (const seconds of [6, 20])
+for (const seconds of [6, 60])
   test(`a pod that refuses has not recovered because the leader's node is cut off for ${seconds} s`, async () => {
     const WEB = parseServiceName("shop/web");
     await using east = new RecordingCluster();
