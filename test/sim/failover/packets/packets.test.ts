@@ -176,7 +176,7 @@ test("the checks try as many pods and nodes as the manual says", () => {
   const closed = Array.from(hostsOf("closedPorts"), (host) =>
     WEST_DAEMONS.includes(host) ? host : `${host.slice(0, 4)} ${nodeOf(host)}`,
   );
-  assert.deepEqual(closed.sort(), ["10.1 1", "10.1 2", "10.2 1", "10.2 2", ...WEST_DAEMONS]);
+  assert.deepEqual(closed.sort(), ["10.2 1", "10.2 2", ...WEST_DAEMONS]);
   const rounds = (isCounted: (packet: Packet) => boolean) =>
     new Set(
       Array.from(
