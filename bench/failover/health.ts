@@ -1,9 +1,13 @@
 import { once } from "node:events";
+import { mkdtempDisposableSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Handshakes } from "../../src/health/handshake/handshakes.ts";
 import { TICK_MS } from "../../src/health/sampler.ts";
 import { LargePeer, type Layout } from "../../test/health/large-peer.ts";
+import { LAST_RELEASE } from "../../test/released/released.ts";
+import { extractRelease, importReleased } from "../../test/released/source.ts";
 import { checkFigure } from "../support/goal.ts";
 
 // Measures the work of the health check on a model of the network, under a virtual clock. The cost of the system calls is
@@ -13,23 +17,51 @@ const NODES = 1_000;
 const ENDPOINTS = 150_000;
 const MEASURED_MS = 60_000;
 /** Maximum time from the failure of a zone (a third of the nodes) until traffic has moved away from all its nodes. */
-const MAX_ZONE_SECONDS = 48;
+const MAX_ZONE_SECONDS = 5;
+/** The same for nodes without a zone label, which each need their own evidence. */
+const MAX_UNLABELLED_SECONDS = 30;
+const REST_ROUNDS = 9;
 
-function describe({ serviceCount, podCount, nodeCount, isRandom }: Layout): string {
-  return `${serviceCount} services with ${podCount} endpoints on ${nodeCount} nodes${isRandom ? ", placed at random" : ""}`;
+function describe({ serviceCount, podCount, nodeCount, isRandom, hasZones = true }: Layout): string {
+  return `${serviceCount} services with ${podCount} endpoints on ${nodeCount} nodes${hasZones ? "" : " without zones"}${isRandom ? ", placed at random" : ""}`;
 }
 
-/** @returns the CPU time per handshake while nothing fails, in µs */
-async function measure(serviceCount: number): Promise<number> {
-  const layout = { nodeCount: NODES, podCount: ENDPOINTS, serviceCount };
-  using peer = new LargePeer(layout);
-  const { world } = peer;
-  await world.run(MEASURED_MS);
+/** Returns the CPU time that the check and the model need for {@link MEASURED_MS}, in µs. */
+async function timeAtRest({ world }: LargePeer): Promise<number> {
   world.network.attempts.length = 0;
   const before = process.cpuUsage();
   await world.clock.advance(MEASURED_MS);
   const { user, system } = process.cpuUsage(before);
-  const perResult = (user + system) / world.network.attempts.length;
+  return user + system;
+}
+
+/** The two versions take turns, and the best round of each counts, so that other load on the machine favours neither. */
+async function compareWithRelease(): Promise<void> {
+  using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-health-`);
+  extractRelease(folder.path, LAST_RELEASE, ["test"]);
+  const released = await importReleased<{ LargePeer: typeof LargePeer }>(
+    folder.path,
+    "../test/health/large-peer.ts",
+  );
+  const layout = { nodeCount: NODES, podCount: ENDPOINTS, serviceCount: 1_000 };
+  using today = new LargePeer(layout);
+  using release = new released.LargePeer(layout);
+  let [todayUs, releaseUs] = [Infinity, Infinity];
+  for (let round = 0; round < REST_ROUNDS; round += 1) {
+    todayUs = Math.min(todayUs, await timeAtRest(today));
+    releaseUs = Math.min(releaseUs, await timeAtRest(release));
+  }
+  console.log(describe(layout));
+  checkFigure("CPU time at rest, beside the last release", todayUs / releaseUs, " times", { atMost: 1.1 });
+}
+
+/** @returns the CPU time per handshake while nothing fails, in µs */
+async function measure(serviceCount: number, hasZones = true): Promise<number> {
+  const layout = { nodeCount: NODES, podCount: ENDPOINTS, serviceCount, hasZones };
+  using peer = new LargePeer(layout);
+  const { world } = peer;
+  await world.run(MEASURED_MS);
+  const perResult = (await timeAtRest(peer)) / world.network.attempts.length;
   console.log(describe(layout));
   checkFigure("most handshakes in one second at rest", world.peakPerSecond(0), "", { atMost: 200 });
   console.log(`  CPU time for one result, with the model: ${perResult.toFixed(0)} µs`);
@@ -38,7 +70,7 @@ async function measure(serviceCount: number): Promise<number> {
   const seconds = await peer.untilZoneIsLeft();
   const { inZone, elsewhere } = peer.countLeftNodes();
   checkFigure(`a third of the nodes fail: traffic has left ${inZone} after`, seconds, " s", {
-    atMost: MAX_ZONE_SECONDS,
+    atMost: hasZones ? MAX_ZONE_SECONDS : MAX_UNLABELLED_SECONDS,
   });
   checkFigure("healthy nodes that traffic has left", elsewhere, "", { atMost: 0 });
   await world.clock.advance(10_000);
@@ -48,7 +80,7 @@ async function measure(serviceCount: number): Promise<number> {
   return perResult;
 }
 
-/** Prints how many healthy pods are wrongly reported as failed during the two minutes after a change. */
+/** Checks that no healthy pod counts as failed during the two minutes after a change. */
 async function countHealthyPods(
   layout: Layout,
   what: string,
@@ -59,7 +91,7 @@ async function countHealthyPods(
   change(peer);
   const counts = await peer.sampleHealthyPodsLeftOut(120);
   console.log(`${describe(layout)}: ${what}`);
-  console.log(`  healthy pods left out, every 5 s: ${counts.join(" ")}`);
+  checkFigure("most healthy pods left out", Math.max(...counts), "", { atMost: 0 });
 }
 
 /** Sends the 200 handshakes per second of a daemon at rest, in its batches. The CPU time includes the server's kernel. */
@@ -97,6 +129,8 @@ await measureSockets();
 const few = await measure(1_000);
 const many = await measure(10_000);
 checkFigure("one result among 10,000 services, beside 1,000", many / few, " times", { atMost: 1.5 });
+await measure(1_000, false);
+await compareWithRelease();
 
 const large = { nodeCount: NODES, podCount: 20_000 };
 await countHealthyPods(
