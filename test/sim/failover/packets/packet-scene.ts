@@ -22,6 +22,7 @@ import { CLUSTERSET_ZONE, SimulatedDaemon } from "../daemon.ts";
 import { logOf, memberRecord } from "../gossip.ts";
 import { podAt } from "../own-pods/own-scene.ts";
 import { PROBE } from "../settings.ts";
+import { setWitnesses, witnessOn } from "../witnesses.ts";
 
 export const WEST_DAEMONS = ["10.2.0.250", "10.2.0.251"];
 export const WEST_PODS = ["10.2.1.1", "10.2.1.2", "10.2.2.1", "10.2.2.2"];
@@ -46,6 +47,7 @@ export interface Layout {
   /** The number of namespaces that have a Service without an export. */
   readonly unexportedCount?: number;
   readonly hasProbe?: boolean;
+  readonly hasWitnesses?: boolean;
   readonly isPaused?: boolean;
   /** Whether all exports have `causeway.dev/handshakes=off`. */
   readonly forbidsHandshakes?: boolean;
@@ -74,6 +76,7 @@ export class PacketScene implements AsyncDisposable {
       exportedPods: ["10.1.1.1", "10.1.1.2", "10.1.2.1"],
       unexportedCount: 10,
       hasProbe: true,
+      hasWitnesses: true,
       isPaused: false,
       forbidsHandshakes: false,
       arePeersOff: false,
@@ -175,6 +178,11 @@ export class PacketScene implements AsyncDisposable {
           conditions: [{ type: "Ready", status: "True" }],
         },
       });
+    if (this.#layout.hasWitnesses)
+      setWitnesses(
+        cluster.api,
+        Array.from({ length: nodeCount }, (_, at) => witnessOn(at + 1)),
+      );
     for (let at = 0; at < unexportedCount; at += 1)
       this.addUnexported(at === unexportedCount - 1 ? "kube-system" : `app-${at}`, `10.1.2.${200 + at}`);
     cluster.setMember(EAST, isPaused ? { pause: {} } : {});

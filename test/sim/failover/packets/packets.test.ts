@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { partOf } from "../../../clients/documents.ts";
 import { readManual } from "../../../clients/install/manual.ts";
 import { nodeOf } from "../../../health/path-network.ts";
+import { isWitness } from "../witnesses.ts";
 import {
   type Layout,
   LOAD_BALANCER,
@@ -78,6 +79,11 @@ const KINDS = {
     cell: /^Port 10256 of up to 15 other/,
     sender: "node check",
     matches: (each) => each.port === 10_256 && !hasExports(each),
+  },
+  witnesses: {
+    cell: /^Port 7301 of the \[witnesses\]/,
+    sender: "node check",
+    matches: (each) => isWitness(each) && each.port === 7301,
   },
   podsOfSilentNodes: { cell: /exported pods of a silent node/, sender: "node check", matches: isExportedPod },
   probes: {
@@ -238,7 +244,7 @@ test("causeway.dev/handshakes=off stops all handshakes with the pods, also throu
 test("under a default deny, a replica causes about as many denied handshakes as the manual says", async () => {
   const stated = /about (\d+) in its first minute, and then about (\d+) a minute/.exec(SECTION)!;
   const exportedPods = Array.from({ length: 100 }, (_, at) => `10.1.${1 + (at % 10)}.${1 + at}`);
-  await using scene = new PacketScene({ exportedPods });
+  await using scene = new PacketScene({ exportedPods, hasWitnesses: false });
   const isDenied = ({ host }: { readonly host: string }) => host.startsWith("10.1.");
   scene.network.fail(isDenied);
   await scene.start();
