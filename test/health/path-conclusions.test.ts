@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isOwnFaultUnlikely } from "../../src/health/conclusions.ts";
 import {
   arePodsReached,
   explainPath,
   hasControl,
   isOwnFault,
-  isOwnFaultUnlikely,
   lastStreakOf,
   outlivesDaemon,
-} from "../../src/health/conclusions.ts";
+} from "../../src/health/path-conclusions.ts";
 import { REST_GAP_MS } from "../../src/health/sampler.ts";
 import type { Peer } from "../../src/health/scopes.ts";
 import type { PathEvidence } from "../../src/model/path.ts";

@@ -25,9 +25,9 @@ export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
     "gossip/{relays,connections}/*",
     "gossip/{core,member-policies}",
   ],
-  "src/health/conclusions.ts": [
+  "src/health/*conclusions.ts": [
     "health/*conclusions",
-    "health/{false-evidence,gentle,overload,two-faults}",
+    "health/{false-evidence,gentle,overload,silent-nodes,two-faults}",
     "health/{failures,stored-findings}",
   ],
   "src/history/*.ts": ["history/*", "daemon/history/history-store"],

@@ -242,7 +242,10 @@ function listEarlierSteps(entry: ReportedEntry, entries: readonly ReportedEntry[
 function causesOf(message: string): readonly string[] {
   const [, causes] = /^.*?: (.*)$/.exec(message.replace(/\. Writes to Kubernetes.*/, "")) ?? [];
   // The text of a refused address has advice of its own.
-  const parts = causes?.replace(/(cannot be used from here) \(.*\)/, "$1").split("; ") ?? [];
+  const plain = causes
+    ?.replace(/(cannot be used from here) \(.*\)/, "$1")
+    .replaceAll(/ \(evidence: .*?\)/g, "");
+  const parts = plain?.split("; ") ?? [];
   return parts.filter((text) => !text.startsWith("the failover continues"));
 }
 
