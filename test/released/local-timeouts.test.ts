@@ -1,10 +1,9 @@
 /** Version 0.11.0 takes single silent local pods out of use, and stores that. Today's daemon takes over from it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HANDSHAKES_ANNOTATION } from "../../src/model/well-known-labels.ts";
 import { fields, items, text } from "../../src/text/json.ts";
 import { addressesOf, among } from "../health/world.ts";
-import { EXPORTS, MEMBERS } from "../kubernetes/world.ts";
+import { MEMBERS } from "../kubernetes/world.ts";
 import { CART, EAST, makeEndpoint } from "../resolve/builders.ts";
 import {
   expectAtHome,
@@ -12,7 +11,6 @@ import {
   onNodes,
   podsOn,
   startScene,
-  WEB,
 } from "../sim/failover/own-pods/local-layout.ts";
 import { ENDPOINT_MS, type OwnScene } from "../sim/failover/own-pods/own-scene.ts";
 import { readRecorded, restoreSnapshot, type Snapshot } from "./recorded.ts";
@@ -57,12 +55,16 @@ test("an upgrade from 0.11.0 drops the stored timeouts of single local pods, and
   assert.deepEqual(listStored(scene), ["refuses 10.1.4.1:8080"]);
 });
 
-test("an upgrade from 0.11.0 keeps the stored finding about a broken node", async () => {
+test("an upgrade from 0.11.0 gives a silent node its traffic back, and warns until it responds", async () => {
   await using scene = await openRecorded("a broken node", THREE);
-  scene.network.fail(onNodes(3));
+  const repair = scene.network.fail(onNodes(3));
   await scene.restart();
-  await scene.run(20_000, () => assert.ok(!scene.reached().includes("10.1.3.1")));
-  assert.deepEqual(listStored(scene), ["noRoute node-3"]);
+  await scene.run(500);
+  await expectAtHome(scene, THREE.cart);
+  assert.deepEqual([listStored(scene), await scene.listProblems()], [[], [`warning NodePodsSilent ${EAST}`]]);
+  repair();
+  await scene.run(70_000);
+  assert.deepEqual(await scene.listProblems(), []);
 });
 
 test("an upgrade from 0.11.0 keeps the stored timeout of a local VM", async () => {
@@ -75,40 +77,13 @@ test("an upgrade from 0.11.0 keeps the stored timeout of a local VM", async () =
   assert.deepEqual(listStored(scene), ["silent 192.0.2.11:8080"]);
 });
 
-/** Version 0.11.0 blames a healthy node, because an old policy reaches its new pods late. The finding survives the upgrade. */
-async function upgradeWithFalseFinding(): Promise<{
-  readonly scene: OwnScene;
-  readonly admitDaemon: () => void;
-}> {
+test("an upgrade ends a false finding of 0.11.0 about a node whose pods a policy hides", async () => {
   const layout = { cart: podsOn(1, 4), web: podsOn(2, 4), api: podsOn(3, 1, 2) };
-  const scene = await openRecorded("a false finding", layout);
-  const admitDaemon = scene.network.fail(onNodes(4));
+  await using scene = await openRecorded("a false finding", layout);
+  assert.deepEqual(listStored(scene), ["noRoute node-4"]);
+  scene.network.fail(onNodes(4));
   await scene.restart();
-  await scene.run(ENDPOINT_MS);
-  assert.deepEqual([listStored(scene), scene.reached().includes("10.1.4.1")], [["noRoute node-4"], false]);
-  return { scene, admitDaemon };
-}
-
-test("a false finding of 0.11.0 about a node ends when the policy admits the daemon", async () => {
-  const upgraded = await upgradeWithFalseFinding();
-  await using scene = upgraded.scene;
-  upgraded.admitDaemon();
-  await scene.run(20_000);
-  await expectAtHome(scene, podsOn(1, 4), 1_000);
+  await scene.run(500);
+  await expectAtHome(scene, layout.cart);
   assert.deepEqual(listStored(scene), []);
-});
-
-test("a false finding of 0.11.0 about a node ends for good when its exports turn handshakes off for two minutes", async () => {
-  await using scene = (await upgradeWithFalseFinding()).scene;
-  const annotateExports = (annotations: Readonly<Record<string, string>>) => {
-    for (const service of [CART, WEB])
-      scene.cluster.api.edit(EXPORTS, service, (object) => {
-        object.metadata = { ...fields(object.metadata), annotations };
-      });
-  };
-  annotateExports({ [HANDSHAKES_ANNOTATION]: "off" });
-  await scene.run(120_000);
-  annotateExports({});
-  await expectAtHome(scene, podsOn(1, 4), 70_000);
-  assert.deepEqual([listStored(scene), await scene.listProblems()], [[], []]);
 });
