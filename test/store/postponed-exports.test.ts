@@ -48,6 +48,23 @@ test("Store postpones new exports first, then large growth, then small growth, a
   assert.deepEqual(store.withheldOf(WEST), []);
 });
 
+test("Store accepts the replacement of a pod although memory is full", () => {
+  const [store, west] = [newStore(), new Origin(WEST)];
+  const exportPod = (number: number): readonly string[] => {
+    const state = exportState(WEST, "a/cart", { port: 80, endpoints: [{ number, ready: true }] });
+    west.store.publish(state);
+    deliver(store, west.flush());
+    return state.endpoints.map(({ address }) => address);
+  };
+  exportPod(1);
+  fill(store, 0.9);
+  const replacement = exportPod(2);
+  assert.deepEqual(
+    store.stateOf(WEST, parseServiceName("a/cart"))?.endpoints.map(({ address }) => address),
+    replacement,
+  );
+});
+
 test("Store accepts a new export although memory is short if it is in use, or if its cluster is pinned", () => {
   const store = newStore({ hasSlices: (_origin, service) => service === "a/written" });
   store.restore(WEST, [exportState(WEST, "a/restored", { port: 80, endpoints: [] })]);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
+import { parseClusterId } from "../../../src/model/names.ts";
 import { signProbe } from "../../../src/trust/signatures.ts";
 import type { ProbeReply } from "../../../src/wire/frames.ts";
 import { testIdentity } from "../../support/test-identities.ts";
@@ -169,6 +170,18 @@ test("IndirectProbes.receive forwards 250 probes at once to another relay, and t
   assert.equal(answers.filter(({ signature }) => signature.length === 0).length, 50);
   east.advance(1_000);
   assert.equal(countForwarded(100), 50);
+});
+
+test("IndirectProbes.receive applies one limit to the probes that several peers send through the same relay", () => {
+  const { east, west, north, log } = connectWestAndNorth();
+  const askers = [SOUTH, parseClusterId("central")].map((id) => ({ id, peer: east.accept(id).greet() }));
+  west.fail();
+  log.beacon += 1n;
+  north.send({ kind: "heads", heads: [log.signed()] });
+  for (const { id, peer } of askers)
+    for (let sent = 0; sent < 200; sent += 1)
+      peer.send({ kind: "probeRequest", nonce: randomBytes(16), target: WEST, asker: id, hops: 3 });
+  assert.equal(north.receivedOf("probeRequest").filter(({ asker }) => asker !== EAST).length, 250);
 });
 
 test("IndirectProbes.schedule probes a peer that has returned while an earlier probe was running", () => {
