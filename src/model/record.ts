@@ -133,7 +133,7 @@ export interface ServiceExportState {
   readonly refused?: RefusedEndpoints;
   /** The pods behind the endpoints. Present only if the endpoints are load balancers or nodes of another network. */
   readonly backingPods?: PodCount;
-  /** Present if these pods differ in their ports, or lack one. Only reports use it, and it is not stored. */
+  /** Present if these pods differ in their ports, or lack one. Only reports use it. */
   readonly backingPorts?: BackingPorts;
 }
 

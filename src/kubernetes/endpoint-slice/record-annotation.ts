@@ -3,6 +3,8 @@ import type { TrafficRestriction } from "../../model/member.ts";
 import { byText, isClusterId, type ServiceName } from "../../model/names.ts";
 import { parseAddress } from "../../model/network/address.ts";
 import {
+  type BackingPorts,
+  type EndpointPort,
   type ExternalAddresses,
   type PodCount,
   type Port,
@@ -38,6 +40,7 @@ export function recordText({
   version,
   countsFromMs,
   backingPods,
+  backingPorts,
   refused,
   supersededBy,
 }: PersistedRecord): string {
@@ -68,6 +71,10 @@ export function recordText({
     annotations: Object.fromEntries(record.annotations),
     countsFromMs,
     behind: backingPods && { ready: backingPods.ready, total: backingPods.total },
+    portsBehind: backingPorts && {
+      present: backingPorts.present.map(portKey),
+      serving: backingPorts.serving.map(portKey),
+    },
     refused: refused && { count: refused.count, example: refused.example },
     // Terms are left out: tenants can edit a slice, so a term must not be restored from it. `supersededBy` only takes traffic away.
     supersededBy: supersededBy && { cluster: supersededBy.cluster, term: supersededBy.term },
@@ -80,6 +87,11 @@ export function recordText({
 
 function storedPort({ name, protocol, port, appProtocol }: Port): object {
   return { name, protocol, port, appProtocol };
+}
+
+/** Has no name, because an import can rename a port. */
+function portKey({ protocol, port }: EndpointPort): string {
+  return `${protocol}/${port}`;
 }
 
 /** Whether an annotation has the planned record. Versions are not compared. */
@@ -113,10 +125,12 @@ export function readRecord(text: string, service: ServiceName): ReadRecord {
   );
   if (problem !== undefined) return { kind: "invalid", problem };
   const [version, backingPods, refused] = [readVersion(parsed), readBackingPods(parsed), readRefused(parsed)];
+  const backingPorts = readBackingPorts(parsed, record);
   const countsFromMs = integer(parsed.countsFromMs, 0, Number.MAX_SAFE_INTEGER);
   const more = {
     ...(version && { version }),
     ...(backingPods && { backingPods }),
+    ...(backingPorts && { backingPorts }),
     ...(refused && { refused }),
   };
   const age = countsFromMs === undefined ? {} : { countsFromMs };
@@ -220,6 +234,17 @@ function readBackingPods({ behind }: JsonObject): PodCount | undefined {
   const count = (value: unknown) => integer(value, 0, MAX_ENDPOINTS_PER_SERVICE);
   const [ready, total] = [count(fields(behind).ready), count(fields(behind).total)];
   return ready === undefined || total === undefined ? undefined : { ready, total };
+}
+
+function readBackingPorts(
+  { portsBehind }: JsonObject,
+  { externalAddresses }: ServiceRecord,
+): BackingPorts | undefined {
+  const { present, serving } = fields(portsBehind);
+  if (!Array.isArray(present) || !Array.isArray(serving) || externalAddresses === undefined) return undefined;
+  const portsIn = (keys: readonly unknown[]) =>
+    externalAddresses.ports.filter((port) => keys.includes(portKey(port)));
+  return { present: portsIn(present), serving: portsIn(serving) };
 }
 
 function readRefused({ refused }: JsonObject): RefusedEndpoints | undefined {
