@@ -30,12 +30,19 @@ const PLANNERS: Readonly<Record<string, (imported: ImportedService) => readonly 
 };
 
 function planAttached(imported: ImportedService, more?: typeof NO_SELECTOR): readonly SlicePlan[] {
-  const { view, keepsOwn } = attachImport(cart(more), imported, EAST);
+  const ownEndpoints = imported.clusters.find(({ own }) => own)!.endpoints.map(({ endpoint }) => endpoint);
+  const { view, keepsOwn } = attachImport(cart({ ownEndpoints, ...more }), imported, EAST);
   return planAttachedSlices(view!, keepsOwn, makeContext());
 }
 
 function slicesOfWest(plans: readonly SlicePlan[]): readonly SlicePlan[] {
-  return plans.filter(({ cluster }) => cluster === WEST).map((plan) => withWorkarounds(plan, {}));
+  return plans
+    .filter((plan) => plan.cluster === WEST && hasEndpoints(plan))
+    .map((plan) => withWorkarounds(plan, {}));
+}
+
+function hasEndpoints({ endpoints }: SlicePlan): boolean {
+  return endpoints.length > 0;
 }
 
 function primary(cluster: ClusterId): Setting {
@@ -59,9 +66,18 @@ for (const [service, plan] of Object.entries(PLANNERS)) {
     assert.deepEqual(portsOfWest(NEXT_TIER), REMOTE.ports);
   });
 
-  test(`in ${service}, a promotion creates and deletes no slice`, () => {
-    const names = (cluster: ClusterId) => plan(resolve(STATES, primary(cluster))).map(({ name }) => name);
+  test(`in ${service}, a promotion creates and deletes no slice with endpoints`, () => {
+    const names = (cluster: ClusterId) =>
+      plan(resolve(STATES, primary(cluster)))
+        .filter(hasEndpoints)
+        .map(({ name }) => name);
     assert.deepEqual(names(WEST), names(EAST));
+  });
+
+  test(`in ${service}, an empty slice lists the port while the local primary has no pod`, () => {
+    const plans = plan(resolve([makeState(EAST, {}, []), STATES[1]!], primary(EAST)));
+    const listing = plans.map((each) => withWorkarounds(each, {})).filter(({ ports }) => ports.length > 0);
+    assert.deepEqual(listing.map(hasEndpoints), [false]);
   });
 }
 
