@@ -14,19 +14,22 @@ function removing(resource: string, remove: (body: Json) => void): MemoryApi["fa
   };
 }
 
-test("derivedObject hides derived Services from Istio, unless an administrator changes that", async () => {
-  await using world = await importing();
-  const exportTo = "networking.istio.io/exportTo";
-  assert.equal(annotationsOf(world.derived)[exportTo], "~");
-  world.api.edit("services", DERIVED, (o) => meta(o, { annotations: { "causeway.dev/import": KEY } }));
-  await world.restart();
-  assert.equal(annotationsOf(world.derived)[exportTo], "~");
-  world.api.edit("services", DERIVED, (o) =>
-    meta(o, { annotations: { ...annotationsOf(o), [exportTo]: "shop" } }),
-  );
-  await world.restart();
-  assert.equal(annotationsOf(world.derived)[exportTo], "shop");
-});
+for (const [mesh, key, hidden, changed] of [
+  ["Istio", "networking.istio.io/exportTo", "~", "shop"],
+  ["Kuma", "kuma.io/ignore", "true", "false"],
+] as const)
+  test(`derivedObject hides derived Services from ${mesh}, unless an administrator changes that`, async () => {
+    await using world = await importing();
+    assert.equal(annotationsOf(world.derived)[key], hidden);
+    world.api.edit("services", DERIVED, (o) => meta(o, { annotations: { "causeway.dev/import": KEY } }));
+    await world.restart();
+    assert.equal(annotationsOf(world.derived)[key], hidden);
+    world.api.edit("services", DERIVED, (o) =>
+      meta(o, { annotations: { ...annotationsOf(o), [key]: changed } }),
+    );
+    await world.restart();
+    assert.equal(annotationsOf(world.derived)[key], changed);
+  });
 
 test("derivedObject has the name of the import as a label", async () => {
   await using world = await importing();
