@@ -10,6 +10,7 @@ import { planSlices, type SlicePlan } from "../../../src/resolve/outputs/plan-sl
 import { cart, NO_SELECTOR, OWN, preferring } from "../attach/fixture.ts";
 import {
   EAST,
+  HTTP,
   makeContext,
   makeEndpoint,
   makeState,
@@ -80,6 +81,12 @@ for (const [service, plan] of Object.entries(PLANNERS)) {
     assert.deepEqual(listing.map(hasEndpoints), [false]);
   });
 }
+
+test("a slice lists the port if neither the primary nor a standby before it has a pod", () => {
+  const plans = planSlices(resolve([makeState(EAST, {}, []), makeState(WEST, {}, [])], primary(WEST)));
+  const ports = plans.flatMap((plan) => withWorkarounds(plan, {}).ports);
+  assert.deepEqual(ports, [HTTP]);
+});
 
 test("the slice of a standby keeps its endpoints, and stores their ports and conditions for a restart", () => {
   const [slice] = slicesOfWest(planSlices(resolve(STATES, primary(EAST))));

@@ -1,6 +1,7 @@
 /** West is the primary, and north is promoted. The tests read what clients in east reach, at the import and at an attached Service. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
 import type { ClusterId } from "../../../../src/model/names.ts";
 import type { Port } from "../../../../src/model/record.ts";
 import {
@@ -24,11 +25,13 @@ const TIMEOUT = status(500, "InternalError", 'failed calling webhook "policy.exa
 const DENIED = status(403, "Forbidden", "denied by policy");
 
 class PromotionScene extends Scene {
-  constructor() {
+  constructor(hasPrimary = true) {
     super("promotion", [{ ...HTTP, targetPort: 8080 }]);
     this.cluster.annotate("basket", { [ATTACH_ANNOTATION]: "cart" });
-    this.exportWest([WEST_POD]);
-    this.setExport(makeState(NORTH, { followed: { term: 1, cluster: WEST } }, [makeEndpoint(NORTH_POD)]));
+    if (hasPrimary) this.exportWest([WEST_POD]);
+    else this.setExport(makeState(WEST, {}, [makeEndpoint(WEST_POD)]));
+    const terms = hasPrimary ? { followed: { term: 1, cluster: WEST } } : {};
+    this.setExport(makeState(NORTH, terms, [makeEndpoint(NORTH_POD)]));
   }
 
   /** The derived and the attached Service. */
@@ -115,6 +118,22 @@ test("the new primary gets traffic while the slice of the former one cannot be w
   scene.promoteNorth();
   await scene.passTime(SECOND_MS);
   scene.expectReached([WEST_POD, NORTH_POD]);
+});
+
+test("without a primary, a cluster that a policy excludes keeps its traffic until its replacement is written", async () => {
+  await using scene = new PromotionScene(false);
+  const only = (cluster: ClusterId) =>
+    scene.cluster.setRules(CART, {
+      ...DEFAULT_RULES,
+      tiers: [{ kind: "clusters", clusters: [cluster] }],
+      after: "nothing",
+    });
+  only(WEST);
+  await scene.begin();
+  scene.failSlicesOf(NORTH, TIMEOUT);
+  only(NORTH);
+  await scene.passTime(SETTLE_MS);
+  scene.expectReached([WEST_POD]);
 });
 
 test("a promotion leaves no gap if all writes succeed", async () => {
