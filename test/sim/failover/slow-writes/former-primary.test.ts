@@ -21,7 +21,7 @@ const [WEST_POD, NORTH_POD] = ["10.2.0.1", "10.3.0.1"];
 const ADMIN: Port = { ...HTTP, name: "admin", port: 81 };
 /** Failed and refused writes are repeated within this time. */
 const RETRIED_MS = 70 * SECOND_MS;
-const TIMEOUT = status(500, "InternalError", 'failed calling webhook "policy.example.com": timeout');
+const TIMEOUT = status(504, "Timeout", "request timed out");
 const DENIED = status(403, "Forbidden", "denied by policy");
 
 class PromotionScene extends Scene {
