@@ -21,7 +21,7 @@ for (const [policy, result] of [
   ["a policy that drops the daemon's packets", "timedOut"],
   ["a policy that answers the daemon with RST", "refused"],
 ] as const)
-  test(`an upgrade from the last release under ${policy} moves nothing, rewrites no Service and causes no warning`, {
+  test(`an upgrade from the last release under ${policy} moves nothing, changes no Service's spec and causes no warning`, {
     skip,
   }, async () => {
     await using scene = new OwnScene(seededRandom("upgrade"), DEFAULT_RULES);
@@ -32,7 +32,8 @@ for (const [policy, result] of [
     await scene.restart(await loadLastRelease());
     await scene.run(10_000);
     assert.ok(scene.hasSelector);
-    const readServices = () => structuredClone(api.keys("services").map((key) => api.get("services", key)));
+    const readServices = () =>
+      structuredClone(api.keys("services").map((key) => api.get("services", key)?.spec));
     const services = readServices();
 
     await scene.restart();

@@ -5,7 +5,7 @@ import { DATA_PLANES } from "../../src/model/data-plane.ts";
 import { DEFAULT_RULES } from "../../src/model/failover.ts";
 import { TERM_ANNOTATION } from "../../src/model/well-known-labels.ts";
 import { fields, type JsonObject } from "../../src/text/json.ts";
-import { CRDS, EXPORTS } from "../kubernetes/world.ts";
+import { CRDS, EXPORTS, IMPORTS, SLICES } from "../kubernetes/world.ts";
 import { makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";
 import type { SimulatedPlane } from "../sim/failover/judge/data-planes.ts";
 import { CART, EAST, PORTS, Scene } from "../sim/failover/scene.ts";
@@ -19,6 +19,9 @@ const CILIUM_1_17 = {
   metadata: { name: "ciliumnodes.cilium.io", labels: { "io.cilium.k8s.crd.schema.version": "1.30.8" } },
 };
 
+/** The derived Service gets the annotation for Kuma. */
+const DERIVED_ONLY = ["services"];
+
 interface Platform {
   readonly dataPlane?: SimulatedPlane;
   readonly crd?: JsonObject;
@@ -27,11 +30,12 @@ interface Platform {
 /**
  * West is drained, and has a UDP port. The exported and an attached Service have `publishNotReadyAddresses`.
  * @param extend adds further objects
+ * @returns the resource of each write of a Service, a slice or an import
  */
-async function countWritesOfUpgrade(
+async function listWritesOfUpgrade(
   { dataPlane, crd }: Platform,
   extend?: (scene: Scene) => void,
-): Promise<number> {
+): Promise<readonly string[]> {
   await using scene = new Scene(
     "upgrade",
     PORTS.map((port) => ({ ...port, targetPort: port.port })),
@@ -54,10 +58,11 @@ async function countWritesOfUpgrade(
   await scene.stop();
 
   scene.startDaemon = startToday;
-  const before = cluster.writes;
+  const before = cluster.api.writes.length;
   await scene.start();
   await scene.passTime(60_000);
-  return cluster.writes - before;
+  const resources = cluster.api.writes.slice(before).map(({ resource }) => resource);
+  return resources.filter((resource) => ["services", SLICES, IMPORTS].includes(resource));
 }
 
 /** A policy prefers east. North is its reserve, with another target port at one pod, and a terminating pod. */
@@ -83,14 +88,14 @@ const PLATFORMS: Readonly<Record<string, Platform>> = {
 };
 
 for (const [where, platform] of Object.entries(PLATFORMS))
-  test(`an upgrade rewrites no Service and no slice ${where}`, { skip }, async () => {
-    assert.equal(await countWritesOfUpgrade(platform, addReserve), 0);
+  test(`an upgrade writes the derived Service once, and no slice ${where}`, { skip }, async () => {
+    assert.deepEqual(await listWritesOfUpgrade(platform, addReserve), DERIVED_ONLY);
   });
 
 test("an upgrade rewrites no slice of a cluster that after: Nothing excludes", { skip }, async () => {
   const excludeOthers = ({ cluster }: Scene) =>
     cluster.setRules(CART, { ...DEFAULT_RULES, tiers: [{ kind: "ownCluster" }], after: "nothing" });
-  assert.equal(await countWritesOfUpgrade({}, excludeOthers), 0);
+  assert.deepEqual(await listWritesOfUpgrade({}, excludeOthers), DERIVED_ONLY);
 });
 
 test("an upgrade rewrites no slice of a standby", { skip }, async () => {
@@ -102,5 +107,5 @@ test("an upgrade rewrites no slice of a standby", { skip }, async () => {
     const pod = makeEndpoint("10.2.0.1", { ports: PORTS });
     scene.setExport(makeState(WEST, { ports: PORTS, claim: { term: 0 }, followed }, [pod]));
   };
-  assert.equal(await countWritesOfUpgrade({}, promoteEast), 0);
+  assert.deepEqual(await listWritesOfUpgrade({}, promoteEast), DERIVED_ONLY);
 });
