@@ -14,7 +14,7 @@ export const INTERNAL_AT_CREATION: Annotations = {
   "service.beta.kubernetes.io/do-loadbalancer-network": "INTERNAL",
 };
 /** Without a private network, Hetzner's load balancer would have no address. */
-export const INTERNAL_ON_HETZNER: Annotations = {
+const INTERNAL_ON_HETZNER: Annotations = {
   "load-balancer.hetzner.cloud/disable-public-network": "true",
 };
 
@@ -51,7 +51,7 @@ export async function findPublicAddress(service: Service): Promise<string | unde
   return (byFamily.get("IPv4") ?? byFamily.get("IPv6"))?.find(isPublicAddress);
 }
 
-export interface PublicAddressNote {
+interface PublicAddressNote {
   readonly isWarning: boolean;
   readonly message: string;
 }
