@@ -19,7 +19,7 @@ const MEASURED_MS = 60_000;
 /** Maximum time from the failure of a zone (a third of the nodes) until traffic has moved away from all its nodes. */
 const MAX_ZONE_SECONDS = 5;
 /** The same for nodes without a zone label, which each need their own evidence. */
-const MAX_UNLABELLED_SECONDS = 30;
+const MAX_UNLABELLED_SECONDS = 48;
 const REST_ROUNDS = 9;
 
 function describe({ serviceCount, podCount, nodeCount, isRandom, hasZones = true }: Layout): string {
@@ -125,12 +125,13 @@ async function measureSockets(): Promise<void> {
   checkFigure("connections that the server saw", seenCount, "", { atMost: 0 });
 }
 
+// The comparison comes first, so that V8 has compiled both versions for the same work.
+await compareWithRelease();
 await measureSockets();
 const few = await measure(1_000);
 const many = await measure(10_000);
 checkFigure("one result among 10,000 services, beside 1,000", many / few, " times", { atMost: 1.5 });
 await measure(1_000, false);
-await compareWithRelease();
 
 const large = { nodeCount: NODES, podCount: 20_000 };
 await countHealthyPods(

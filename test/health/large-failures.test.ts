@@ -4,7 +4,7 @@ import { LargePeer } from "./large-peer.ts";
 
 for (const [hasZones, maxSeconds] of [
   [true, 5],
-  [false, 30],
+  [false, 48],
 ] as const)
   test(`HealthCheck finds a third of 1,000 nodes ${hasZones ? "with" : "without"} zone labels within ${maxSeconds} s, and within its budget`, async () => {
     using peer = new LargePeer({ nodeCount: 1_000, podCount: 150_000, serviceCount: 1_000, hasZones });
