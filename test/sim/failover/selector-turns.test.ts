@@ -92,7 +92,7 @@ class ManyServices extends LinkerdScene {
   #runController(): void {
     const { api } = this.cluster;
     if (this.#hasChanges) {
-      const put = api.put;
+      const put = api.put.bind(api);
       api.put = (_resource, slice) => {
         this.#backlog.set(fields(slice.metadata).name, slice);
         return slice;
