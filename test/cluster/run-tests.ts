@@ -101,6 +101,9 @@ async function runTogether(
 /** Suites that need special clusters. Each consists of the one test file with the same name. */
 const OWN_CLUSTERS: readonly SuiteName[] = ["families", "replicas"];
 
+/** Files whose first cluster needs three nodes. */
+const THREE_NODE_FILES: ReadonlySet<string> = new Set(["pools.bare.ts", "witnesses.bare.ts"]);
+
 /** Files that cover the public conformance suite. */
 const CONFORMANCE = ["imports", "slices", "connectivity", "names"];
 
@@ -120,7 +123,7 @@ export function planRuns(options: Options): readonly (readonly [Round, Options])
     return Array.from({ length: options.times }, () => files)
       .flat()
       .map((file) => [
-        { ...round, isForPools: basename(file) === "pools.bare.ts" },
+        { ...round, hasThreeNodes: THREE_NODE_FILES.has(basename(file)) },
         { ...options, files: [file], times: 1 },
       ]);
   });

@@ -37,10 +37,10 @@ export async function addSystemImages(folder: string, programs: Programs): Promi
   const find = (name: string): string =>
     ["/usr/bin", "/usr/sbin"].map((each) => join(each, name)).find(existsSync) ??
     join(packages, "usr/sbin", name);
-  const add = async (name: string, files: Files, Entrypoint: readonly string[] = []) => {
+  const add = async (name: string, files: Files, Entrypoint: readonly string[] = [], User = "0:0") => {
     const layer = join(folder, name);
     await copyWithLibraries(layer, files, packages);
-    addImage(folder, name, { Layers: [layer], User: "0:0", Env: [`PATH=${PATH}`], Entrypoint });
+    addImage(folder, name, { Layers: [layer], User, Env: [`PATH=${PATH}`], Entrypoint });
   };
   const tools = (names: readonly string[]): Files => names.map((name) => [find(name), `/bin/${name}`]);
   const main = (path: string, name = basename(path)): Files => [[path, `/usr/local/bin/${name}`]];
@@ -51,7 +51,7 @@ export async function addSystemImages(folder: string, programs: Programs): Promi
   for (const path of [programs.kubeApiserver, programs.kubeControllerManager, programs.kubeScheduler])
     await add(basename(path), main(path));
   await add("kube-proxy", [...main(programs.kubeProxy), ...tools(PROXY_TOOLS), ...extensions]);
-  await add("pause", tools(["sleep"]), ["sleep", "infinity"]);
+  await add("pause", tools(["sleep"]), ["sleep", "infinity"], "65535:65535");
   const forTests = [...main(programs.node, "stand-in"), ...tools(TEST_TOOLS)];
   await add(OTHER_IMAGES, forTests, ["sh", "-c", SERVE]);
   // A client pod can mount the checkout, and run its Node.js.
