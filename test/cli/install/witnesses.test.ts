@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { WITNESS_PORT } from "../../../src/health/witnesses.ts";
 import { causeway } from "../../support/run-command.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
@@ -26,6 +27,9 @@ test("install adds witnesses only on request, keeps their image and the user's c
   assert.deepEqual(installedIn(east), []);
   await east.expect(ON, 0, "…");
   assert.deepEqual(installedIn(east), ALL);
+  assert.partialDeepStrictEqual(east.objects.get("NetworkPolicy/causeway-witness")?.spec, {
+    ingress: [{ ports: [{ port: WITNESS_PORT }] }],
+  });
   assertImage(east, "registry.k8s.io/pause:3.10");
   east.put("Secret/login", { type: "kubernetes.io/dockerconfigjson" });
   await east.expect(`${INSTALL} --witness-image=mirror/pause:3 --pull-secret=login`, 0, "…");

@@ -46,6 +46,7 @@ function open() {
   };
   const { signal } = new AbortController();
   const log = new ResolutionLog({
+    cutOffNodesOf: () => [],
     self: EAST,
     health: () => ({
       evidenceAgainst: () => undefined,

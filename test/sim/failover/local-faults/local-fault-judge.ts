@@ -14,8 +14,6 @@ import type { FaultyWorkloads } from "./faulty-workloads.ts";
 export const FOUND_MS = 10_000;
 /** Repaired pods must get traffic again within this time. It includes the daemon's recovery delay, which can double with each step. */
 export const RETURN_MS = 100_000;
-/** After a service had no working pod, the daemon may keep sending traffic to its pods on the broken node for this long. */
-const DISTRUSTED_MS = 10_000;
 /** The daemon adds a pod to its EndpointSlices within this time after the pod becomes ready. */
 const LISTED_MS = 2_000;
 const TODAY = await loadVersion();
@@ -40,17 +38,10 @@ export class LocalFaultJudge {
    * stay on the standby clusters.
    */
   readonly #hiddenMs = new Map<Workload, number>();
-  /** The last time at which each service had no working pod. */
-  readonly #downMs = new Map<Workload, number>();
   /** The pods that have failed at any time. */
   readonly #everFailed = new Set<Pod>();
-  /** The pods whose failure the running daemon must detect: they responded to its probes, or were known to have failed when it started. */
+  /** The pods whose failure the running daemon must report without a witness: they responded to its probes, or were known to have failed when it started. */
   #known = new Set<Pod>();
-  /** The pods that were ready before the fault began, and have been ready ever since. */
-  #witnesses = new Set<Pod>();
-  /** True once the daemon has taken traffic off the broken node. It is reset when no pod of `#known` remains on that node. */
-  #isNodeBlamed = false;
-  #hasRestarted = false;
   /**
    * Whether the daemon knows that the pods in `workloads.stopped` once accepted connections. It becomes false if a daemon starts while none
    * of those pods is recorded as failed.
@@ -67,9 +58,7 @@ export class LocalFaultJudge {
   /** Must be called when a daemon starts. A new daemon knows which pods were recorded as failed, but not which pods responded earlier. */
   daemonStarts(): void {
     this.#known = new Set(this.#listBlamed());
-    this.#hasRestarted = true;
     this.#areRefusalsKnown &&= !this.#known.isDisjointFrom(this.#workloads.stopped);
-    this.#witnesses.clear();
   }
 
   /** Must be called every second. */
@@ -82,7 +71,7 @@ export class LocalFaultJudge {
     for (const [rule, sinceMs] of this.#brokenSinceMs)
       if (nowMs - sinceMs >= FOUND_MS) this.#fail(`${rule}, since ${sinceMs / 1_000} s`);
     for (const workload of this.#workloads.all) {
-      if (this.#elapsedMs(this.#hiddenMs, workload) < RETURN_MS) continue;
+      if (nowMs - (this.#hiddenMs.get(workload) ?? -Infinity) < RETURN_MS) continue;
       const avoided = this.#listLeftOut(workload).find((pod) => !this.#everFailed.has(pod));
       if (avoided !== undefined) this.#fail(`working pods keep their traffic: ${avoided.address}`);
     }
@@ -100,25 +89,17 @@ export class LocalFaultJudge {
 
   #updateOutages(workload: Workload): void {
     const working = this.#workloads.listWorking(workload);
-    if (working.length === 0) this.#downMs.set(workload, this.#clock.now());
     if (working.every((pod) => this.#replicas.isHidden(pod))) this.#hiddenMs.set(workload, this.#clock.now());
-  }
-
-  #elapsedMs(timesMs: ReadonlyMap<Workload, number>, workload: Workload): number {
-    return this.#clock.now() - (timesMs.get(workload) ?? -Infinity);
   }
 
   #updateEvidence(): void {
     const workloads = this.#workloads;
     const ready = new Set(workloads.all.flatMap(listReady));
     for (const pod of ready) if (workloads.hasFailed(pod)) this.#everFailed.add(pod);
-    const isBeforeFault = this.#everFailed.size === 0;
-    // The daemon forgets a pod's responses when the pod becomes unready, so remove unready pods from both sets.
-    this.#known = isBeforeFault ? ready : this.#known.intersection(ready);
-    this.#witnesses = isBeforeFault ? ready : this.#witnesses.intersection(ready);
-    const isOnNode = (pod: Pod) => pod.node === workloads.brokenNode;
-    if (!this.#known.values().some(isOnNode)) this.#isNodeBlamed = false;
-    else this.#isNodeBlamed ||= this.#listBlamed().some(isOnNode);
+    // The daemon forgets a pod's responses when the pod becomes unready.
+    this.#known = this.#everFailed.size === 0 ? ready : this.#known.intersection(ready);
+    // It also does not try the pods that a witness has taken out.
+    if (workloads.isFaultWitnessed) this.#known.clear();
   }
 
   #listBrokenRules(workload: Workload): readonly string[] {
@@ -137,26 +118,14 @@ export class LocalFaultJudge {
   }
 
   #mustBeReported(pod: Pod): boolean {
-    // A broken node gets its traffic back for a short time after one of its services had no working pod. A restarted daemon may not name
-    // the node's other services during that time, because it tries a service that has never responded only once a minute.
-    const wasDown = (workload: Workload) => this.#elapsedMs(this.#downMs, workload) < DISTRUSTED_MS;
-    const { affected, brokenNode } = this.#workloads;
-    const hasJustReturned = affected.some(
-      (each) => this.#workloads.listWorking(each).length > 0 && wasDown(each),
-    );
-    return this.#known.has(pod) && !(this.#hasRestarted && pod.node === brokenNode && hasJustReturned);
+    return this.#known.has(pod) || this.#workloads.isFaultWitnessed;
   }
 
+  /** Timeouts move traffic only with a witness. Only shop/cart has a standby. */
   #mustBeLeftOut(workload: Workload, pod: Pod): boolean {
-    const working = this.#workloads.listWorking(workload);
-    if (this.#workloads.stopped.has(pod)) return working.length > 0;
-    if (!this.#workloads.doMostNodesWork || !this.#known.has(pod)) return false;
-    if (this.#elapsedMs(this.#downMs, workload) < DISTRUSTED_MS) return false;
-    // If the daemon started after the node broke, it cannot distinguish the broken node from overloaded pods. It therefore takes traffic
-    // off at most half of the pods.
-    const isAtLimit = 2 * this.#listLeftOut(workload).length >= listReady(workload).length;
-    if (this.#hasRestarted && isAtLimit) return false;
-    return this.#isNodeBlamed || working.some((each) => this.#witnesses.has(each));
+    const hasWorkingPod = this.#workloads.listWorking(workload).length > 0;
+    if (this.#workloads.stopped.has(pod)) return hasWorkingPod;
+    return this.#workloads.isFaultWitnessed && (hasWorkingPod || workload.service === CART);
   }
 
   /**
