@@ -66,6 +66,18 @@ test("a new daemon finds a node whose pod network failed before it started", asy
   await expectLeft(scene, "10.1.3.1", FOUND_MS);
 });
 
+test("a restart gives a broken node no traffic, and a node that was repaired during it no hold", async () => {
+  await using scene = await startBehindDeny();
+  const repair = scene.network.fail(onNodes(3));
+  await expectLeft(scene, "10.1.3.1", FOUND_MS);
+  await scene.restart();
+  await scene.run(10_000, () => assert.ok(!scene.reached().includes("10.1.3.1")));
+  repair();
+  await scene.restart();
+  await scene.run(2_000);
+  assert.ok(scene.reached().includes("10.1.3.1"));
+});
+
 test("a silent witness moves nothing while the pods of one of many namespaces respond beside it", async () => {
   const services = ["a/x", "b/x", "c/x", "d/x", "e/x"].map(parseServiceName);
   await using scene = await start({
