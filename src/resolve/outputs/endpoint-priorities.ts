@@ -6,6 +6,7 @@ import { PRIORITY_USES, type PriorityUse } from "../../model/network/xds.ts";
 import { type Endpoint, type IpFamily, isDraining, type Port } from "../../model/record.ts";
 import { type ClusterPlan, countReady, type Plan, standbyRoles } from "../selection/plan.ts";
 import { plansOf } from "../selection/plans-of.ts";
+import { samplesOf } from "../table/compact-endpoints.ts";
 import { viewOfPort } from "./port-views.ts";
 import { keepWithinCap } from "./shared-cap.ts";
 
@@ -72,6 +73,18 @@ export function prioritizeEndpoints(
     );
     return { use, clusters };
   });
+}
+
+/** Returns a function that gives two ports the same key if their priorities differ at most in the numbers of the ports. */
+export function createPortKeys(imported: ImportedService): (port: Port) => string {
+  const plans = imported.type === "Headless" ? [] : plansOf(imported);
+  const lists = [...new Set(imported.clusters.flatMap(samplesOf).map(({ ports }) => ports))];
+  return ({ name }) => {
+    const numbers = lists.map((ports) => ports.find((each) => each.name === name)?.port);
+    // Endpoints at one address count once if their numbers are equal.
+    const pattern = numbers.map((number) => (number === undefined ? "" : numbers.indexOf(number)));
+    return `${plans.map(({ ports }) => ports.includes(name)).join()} ${pattern.join()}`;
+  };
 }
 
 /** The first priority of {@link prioritizeEndpoints}, for a client that has no others. */
