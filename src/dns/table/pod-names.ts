@@ -15,11 +15,13 @@ const LIKE_IPV6_LABEL = /^[\da-f]+(-[\da-f]*){2,}$/;
 /** The names `<hostname>.<cluster id>` of the ready endpoints of a headless service. Endpoints may share a name. */
 export class PodNames {
   readonly ready: readonly DnsCandidate[];
+  readonly clusters: readonly string[];
   readonly #base: string;
   readonly #maxAddresses: number;
 
   constructor(ready: readonly DnsCandidate[], base: string, maxAddresses: number) {
     this.ready = ready;
+    this.clusters = clustersOf(ready);
     this.#base = base;
     this.#maxAddresses = maxAddresses;
   }
@@ -35,7 +37,7 @@ export class PodNames {
    * @returns the addresses of each added name
    */
   addTo(table: NameTable, labels?: ReadonlySet<string>): ReadonlyMap<string, readonly string[]> {
-    for (const cluster of clustersOf(this.ready)) {
+    for (const cluster of this.clusters) {
       for (let name = `${cluster}.${this.#base}`; name !== this.#base; name = parentOf(name))
         table.add(name, []);
     }
@@ -94,11 +96,9 @@ function labelOf({ hostname, address }: Endpoint): string {
   return hostname !== undefined && isDnsLabel(hostname) ? hostname : addressLabel(address);
 }
 
-/** Compares two lists of ready endpoints. @returns the first labels of all names that may differ */
-export function findChangedLabels(
-  before: readonly DnsCandidate[],
-  after: readonly DnsCandidate[],
-): ReadonlySet<string> {
+/** Compares two versions of a service. @returns the first labels of all names that may differ */
+export function findChangedLabels(podsBefore: PodNames, podsAfter: PodNames): ReadonlySet<string> {
+  const [before, after] = [podsBefore.ready, podsAfter.ready];
   let start = 0;
   while (isSame(before[start], after[start])) start += 1;
   let end = 0;
@@ -118,7 +118,7 @@ export function findChangedLabels(
     }
   }
   // The name of the cluster `a.b` is also that of a pod `a` in the cluster `b`, and must not lose that pod's records.
-  const ids = new Set([...clustersOf(before), ...clustersOf(after)]);
+  const ids = new Set([...podsBefore.clusters, ...podsAfter.clusters]);
   const shared = [...ids].filter((id) => id.includes(".") && ids.has(parentOf(id))).map(firstLabelOf);
   return new Set([...changed.concat(old.slice(next)).map(({ endpoint }) => labelOf(endpoint)), ...shared]);
 }

@@ -112,24 +112,30 @@ function place(set: SrvSet, zone: Zone): readonly Placed[] {
 function fitIntoMessage(placed: readonly Placed[], seed: string): readonly Placed[] {
   if (sizeOf(placed) <= MAX_ANSWER_BYTES) return placed;
   const valid = placed.filter((each) => !isTooLong(each));
-  const places = valid.map(({ target: { cluster = "", name }, tier, ports }) => ({
+  const placeOf = ({ target: { cluster = "", name }, tier, ports }: Placed) => ({
     cluster,
     priority: tier,
     key: name,
     turns: ports.length,
-  }));
+  });
   const shortest = valid.reduce((least, { name }) => Math.min(least, name.length), MAX_ANSWER_BYTES);
-  const counts = new Map<Placed, number>();
+  const counts = new Uint16Array(valid.length);
   let roomBytes = MAX_ANSWER_BYTES;
-  for (const at of firstInServingOrder(places, Math.floor(roomBytes / (TARGET_AT + shortest)), seed)) {
-    const each = valid[at]!;
-    roomBytes -= TARGET_AT + each.name.length;
+  for (const at of firstInServingOrder(
+    valid,
+    Math.floor(roomBytes / (TARGET_AT + shortest)),
+    placeOf,
+    seed,
+  )) {
+    roomBytes -= TARGET_AT + valid[at]!.name.length;
     if (roomBytes < 0) break;
-    counts.set(each, (counts.get(each) ?? 0) + 1);
+    counts[at]! += 1;
   }
-  return placed
-    .filter((each) => counts.has(each) || isTooLong(each))
-    .map((each) => ({ ...each, ports: each.ports.slice(0, counts.get(each)) }));
+  const kept = valid.map((each, at) =>
+    counts[at] === each.ports.length ? each : { ...each, ports: each.ports.slice(0, counts[at]) },
+  );
+  // A target whose name is too long has no record, but takes no room either.
+  return kept.filter(({ ports }) => ports.length > 0).concat(placed.filter(isTooLong));
 }
 
 function isTooLong({ name }: Placed): boolean {

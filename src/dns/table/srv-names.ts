@@ -43,6 +43,8 @@ export class SrvNames {
   readonly #targets: (readonly RankedTarget[])[] = [];
   /** Whether a pod may be in `#targets` more than once. */
   #hasRepeatedNames = false;
+  /** Present if all pods have one and the same number, so that the service's name can share these sets. */
+  #setsOfOnlyPort: readonly SrvSet[] | undefined;
 
   constructor(table: NameTable, pods: PodNames, base: string, seed: string) {
     this.#table = table;
@@ -59,6 +61,9 @@ export class SrvNames {
     this.#targets.push(rows);
     const lists = [...new Set(rows.map(({ ports }) => ports))];
     const shared = this.#setsOf(rows);
+    const [only, ...further] = new Set(lists.flatMap(({ numbers }) => numbers));
+    if (only !== undefined && further.length === 0)
+      this.#setsOfOnlyPort = shared.map((set) => ({ ...set, port: only }));
     const sharedPorts = findSharedPorts(lists);
     const others = new Map<string, RankedTarget[]>();
     for (const { priority, target, ports } of rows) {
@@ -79,7 +84,7 @@ export class SrvNames {
   /** A record for each target and port number, which CoreDNS also has at the service's own name. */
   setsOfService(): readonly SrvSet[] {
     const all = this.#targets.flat();
-    if (!this.#hasRepeatedNames) return this.#setsOf(all);
+    if (!this.#hasRepeatedNames) return this.#setsOfOnlyPort ?? this.#setsOf(all);
     const hasRepeat = (some: readonly RankedTarget[]) => {
       const numbers = some.length === 1 ? [] : some.flatMap(({ target }) => target.ports);
       return new Set(numbers).size < numbers.length;

@@ -15,6 +15,7 @@ export interface Place {
 /** The items of one cluster and priority. */
 interface Group {
   readonly cluster: string;
+  readonly priority: number;
   /** Indexes of the items. */
   readonly members: number[];
   turns: number;
@@ -26,53 +27,69 @@ interface Group {
  * of apportionment). Within a cluster, the hash of the key decides, so one pod more or less replaces at most two items.
  * @param seed lists with different seeds keep different items
  */
-export function firstInServingOrder(
-  places: readonly Place[],
+export function firstInServingOrder<T>(
+  items: readonly T[],
   maxCount: number,
+  placeOf: (item: T) => Place,
   seed: string,
 ): readonly number[] {
   const hashOf = createPrefixedHash(`${seed} `);
-  const hashes = new Uint32Array(places.length);
+  const hashes = new Uint32Array(items.length);
   const byPriority = new Map<number, Map<string, Group>>();
   let group: Group | undefined;
-  places.forEach(({ cluster, priority = 0, key, turns = 1 }, at) => {
+  items.forEach((item, at) => {
+    const { cluster, priority = 0, key, turns = 1 } = placeOf(item);
     hashes[at] = hashOf(key);
-    if (group?.cluster !== cluster || priority !== (places[at - 1]!.priority ?? 0))
+    if (group?.cluster !== cluster || group.priority !== priority)
       group = byPriority
         .getOrInsert(priority, new Map())
-        .getOrInsert(cluster, { cluster, members: [], turns: 0 });
+        .getOrInsert(cluster, { cluster, priority, members: [], turns: 0 });
     group.members.push(at);
     group.turns += turns;
   });
-  let order: readonly number[] = [];
+  const order: number[] = [];
   for (const [, groups] of [...byPriority].sort(([a], [b]) => a - b)) {
-    const room = maxCount - order.length;
-    if (room > 0) order = order.concat(takeTurns([...groups.values()], room, places, hashes));
+    if (order.length === maxCount) break;
+    const turns = listTurns(
+      [...groups.values()],
+      maxCount - order.length,
+      (at) => placeOf(items[at]!),
+      hashes,
+    );
+    for (const { at } of turns) order.push(at);
   }
   return order;
 }
 
-function takeTurns(
+interface Turn {
+  /** Index of the item. */
+  readonly at: number;
+  readonly cluster: string;
+  /** Position within the cluster, from 0 to 1. */
+  readonly turn: number;
+}
+
+/** The first `room` turns among the groups of one priority. */
+function listTurns(
   groups: readonly Group[],
   room: number,
-  places: readonly Place[],
+  placeAt: (at: number) => Place,
   hashes: Uint32Array,
-): readonly number[] {
+): readonly Turn[] {
   const total = groups.reduce((sum, { turns }) => sum + turns, 0);
-  const taken: { readonly at: number; readonly cluster: string; readonly turn: number }[] = [];
+  const taken: Turn[] = [];
   for (const { cluster, members, turns } of groups) {
     // No cluster gets more than its share and one turn, so most items of a long list need not be sorted.
     const most = Math.ceil((room * turns) / total) + 1;
     const highest = withHighestHashes(members, hashes, most);
-    highest.sort((a, b) => hashes[b]! - hashes[a]! || byText(places[a]!.key, places[b]!.key));
+    highest.sort((a, b) => Math.sign(hashes[b]! - hashes[a]!) || byText(placeAt(a).key, placeAt(b).key));
     let count = 0;
     for (const at of highest) {
-      const end = Math.min(count + (places[at]!.turns ?? 1), most);
+      const end = Math.min(count + (placeAt(at).turns ?? 1), most);
       for (; count < end; count += 1) taken.push({ at, cluster, turn: count / turns });
     }
   }
-  taken.sort((a, b) => a.turn - b.turn || byText(a.cluster, b.cluster));
-  return taken.slice(0, room).map(({ at }) => at);
+  return taken.sort((a, b) => Math.sign(a.turn - b.turn) || byText(a.cluster, b.cluster)).slice(0, room);
 }
 
 /** Keeps the `count` members with the highest hashes, and a few more. */
@@ -94,6 +111,6 @@ export function keepWithinCap<T>(
   seed: string,
 ): readonly T[] {
   if (items.length <= maxCount) return items;
-  const kept = new Uint32Array(firstInServingOrder(items.map(placeOf), maxCount, seed));
-  return Array.from(kept.sort(), (at) => items[at]!);
+  const kept = new Uint32Array(firstInServingOrder(items, maxCount, placeOf, seed));
+  return [...kept.sort()].map((at) => items[at]!);
 }
