@@ -52,6 +52,41 @@ test("/status?detailsFor lists clusters and traffic only for the given namespace
   assert.deepEqual(await read("?detailsFor=shop&detailsFor=bank"), complete);
 });
 
+test("/status?service lists only these services and their problems, and still counts all pods", async () => {
+  const names = ["bank/a", "shop/b", "shop/c"];
+  const imports = names.map((service) => ({ imported: imported(service), refusal: "refused" }));
+  const warnings = ["bank/p", "shop/p"].map(
+    (policy) => ({ policy, reason: "NoServiceImport", message: "none" }) as const,
+  );
+  const all = facts({ imports });
+  await using server = await serveSources({
+    status: () => ({ ...all, policies: { ...all.policies, warnings } }),
+  });
+  const read = async (query: string) =>
+    (await (await fetch(`${server.url}status${query}`)).json()) as StatusDocument;
+  const complete = await read("");
+  const only = (...wanted: readonly string[]) => ({
+    ...complete,
+    imports: complete.imports.filter(({ service }) => wanted.includes(service)),
+    exports: complete.exports.filter(({ service }) => wanted.includes(service)),
+    problems: complete.problems.filter(({ service, policy }) =>
+      [...wanted, undefined].includes(service ?? policy),
+    ),
+  });
+  assert.equal(only("shop/b", "shop/p").problems.length, only().problems.length + 2);
+  assert.deepEqual(await read("?service=shop/b"), only("shop/b", "shop/p"));
+  assert.deepEqual(
+    await read("?service=shop/b&service=bank/a"),
+    only("shop/b", "shop/p", "bank/a", "bank/p"),
+  );
+  assert.deepEqual(await read("?service="), only());
+  const wrong = await fetch(`${server.url}status?service=shop`);
+  assert.deepEqual(
+    [wrong.status, await wrong.text()],
+    [400, "service must be NAMESPACE/NAME, or empty for none\n"],
+  );
+});
+
 test("/status logs an error in the middle of its response, and leaves the response incomplete", async () => {
   const failures: string[] = [];
   const objectsOf = () => {

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import type { Socket } from "node:net";
 import { createServer } from "node:net";
 import { test } from "node:test";
 import { type HttpSources, serveHttp } from "../../src/http/server.ts";
@@ -202,6 +204,38 @@ test("/whatif refuses a second request, and stops when its client disconnects", 
   await ended.promise;
   assert.equal((await fetch(at)).status, 200);
   assert.deepEqual(failures, []);
+});
+
+test("/whatif keeps a silent connection open during the calculation, and limits its idle time again afterwards", async () => {
+  const sockets: Socket[] = [];
+  const record = (message: unknown) => void sockets.push((message as { socket: Socket }).socket);
+  const timeouts: unknown[] = [];
+  const whatIf: HttpSources["whatIf"] = async () => {
+    timeouts.push(sockets[0]!.timeout);
+    return { services: 0, nothing: [], lastResort: [], moved: [] };
+  };
+  const whatIfPaused: HttpSources["whatIfPaused"] = async () => {
+    timeouts.push(sockets[1]!.timeout);
+    return { effects: [] };
+  };
+  await using server = await serveHttp({
+    probes: ANY_PORT,
+    status: ANY_PORT,
+    sources: sources({ whatIf, whatIfPaused }),
+  });
+  subscribe("net.server.socket", record);
+  using _ = { [Symbol.dispose]: () => void unsubscribe("net.server.socket", record) };
+  for (const query of ["without=west", "pause=true"]) {
+    const { status } = await fetch(url(server.status, `/whatif?${query}`), {
+      headers: { connection: "close" },
+    });
+    assert.equal(status, 200);
+  }
+  assert.deepEqual(timeouts, [0, 0]);
+  assert.deepEqual(
+    sockets.map(({ timeout }) => timeout),
+    [10_000, 10_000],
+  );
 });
 
 test("serveHttp returns 405 for every method except GET and HEAD", async () => {
