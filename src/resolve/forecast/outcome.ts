@@ -52,7 +52,7 @@ export function attachedOutcomeOf(
     );
   return {
     first: view,
-    last: attachImport({ ...attached, sizes }, last, self).view,
+    last: last === first && !isChanging(view) ? view : attachImport({ ...attached, sizes }, last, self).view,
     unexpired: unexpired && attachImport({ ...attached, sizes }, unexpired, self).view,
     ...(isPartlyDead ? { listedDead: dead } : { dead }),
   };
