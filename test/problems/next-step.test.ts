@@ -47,6 +47,12 @@ test("the step for a silent node names the daemon's egress policy while Kubernet
   assert.doesNotMatch(await expectCommand("status", 1, /repair or remove those nodes/), /NetworkPolicy/);
 });
 
+test("the step for a node with a silent witness is about its pod network", async () => {
+  const nodes = { ...NO_NODES, down: ["east-2"], withSilentWitness: ["east-2"] };
+  await using _ = await fakeCluster({ leader: { status: () => facts({ nodes }) } });
+  await expectCommand("status", 1, /the witness on node east-2/, /repair the CNI.*TCP port 7301/);
+});
+
 test("status says what a problem of the nodes means for clients", async () => {
   for (const [ofNodes, headline] of [
     [

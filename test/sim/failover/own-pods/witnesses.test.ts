@@ -11,6 +11,7 @@ import {
   expectLeft,
   isLocal,
   type Layout,
+  listOwnPodProblems,
   onNodes,
   podsOn,
   startScene,
@@ -59,6 +60,25 @@ test("traffic leaves a node without a pod network behind a default deny, and ret
   assert.deepEqual([listMessages(scene), scene.daemon.nodeChecks!.states.held], [[], ["node-3"]]);
   await scene.run(6_000);
   assert.ok(scene.reached().includes("10.1.3.1"));
+});
+
+test("the cause of a move to the standby names the witness", async () => {
+  await using scene = await start({ cart: podsOn(1, 3) });
+  const causes: string[] = [];
+  scene.daemon.pipeline.on("reported", ({ shift }) =>
+    causes.push(...(shift?.causes ?? []).map(({ text }) => text)),
+  );
+  scene.network.fail(onNodes(3));
+  await expectLeft(scene, "10.1.3.1");
+  assert.match(causes.join(), /\(evidence: the witness on node node-3 and the exported pods beside it/);
+});
+
+test("without witnesses, the warning about a silent node names them, and no traffic moves", async () => {
+  await using scene = await start({ cart: PODS, web: podsOn(2, ...NODES) }, []);
+  scene.network.fail(onNodes(3));
+  await expectAtHome(scene, PODS);
+  const problem = listOwnPodProblems(scene).find(({ code }) => code === "NodePodsSilent");
+  assert.match(problem!.message, /docs witnesses/);
 });
 
 test("a new daemon finds a node whose pod network failed before it started", async () => {
