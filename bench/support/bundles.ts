@@ -2,11 +2,11 @@ import { copyFileSync, mkdirSync, mkdtempDisposableSync, realpathSync, writeFile
 import { tmpdir } from "node:os";
 import { writeBundle } from "../../deploy/release/bundle.ts";
 import { PROJECT } from "../../deploy/release/project.ts";
-import { RELEASES } from "../../test/released/released.ts";
+import { LAST_RELEASE } from "../../test/released/released.ts";
 import { extractRelease, importReleased } from "../../test/released/source.ts";
 
 /** The last release, with which benchmarks compare today's code. */
-export const RELEASE = RELEASES.at(-1)!;
+export const RELEASE = LAST_RELEASE;
 const ENTRY_POINT = "src/cli/image-main.js";
 
 /** Paths of two daemons, each bundled as in its container image. */

@@ -5,12 +5,12 @@ import { test } from "node:test";
 import { parse } from "yaml";
 import { NAMED_SETTINGS } from "../../src/config/config.ts";
 import { causeway } from "../support/run-command.ts";
-import { RELEASES, releasedInterface, releasedObjects, typesByPath } from "./released.ts";
+import { lastInterface, RELEASES, releasedNames, releasedObjects, typesByPath } from "./released.ts";
 
 for (const release of RELEASES)
   test(`every setting of ${release} has its key, flag and variable`, () => {
     const today = new Map(NAMED_SETTINGS.map((setting) => [setting.key, setting]));
-    for (const { key, flag, variable } of releasedInterface(release).settings) {
+    for (const { key, flag, variable } of releasedNames(release).settings) {
       const setting = today.get(key);
       assert(setting !== undefined, key);
       if (flag === undefined) continue;
@@ -26,19 +26,17 @@ async function helpOf(command: string): Promise<string> {
   return (await causeway(command, "--help")).stdout;
 }
 
-test("every released command has its flags", async () => {
-  const helps = new Map<string, Promise<string>>();
-  for (const release of RELEASES)
-    for (const [name, flags] of Object.entries(releasedInterface(release).commands ?? {})) {
-      const stdout = await helps.getOrInsertComputed(name, helpOf);
-      for (const flag of flags) assert.match(stdout, new RegExp(`${flag}(?![\\w-])`), `${name} ${flag}`);
-    }
+test("every command of the last release has its flags", async () => {
+  for (const [name, flags] of Object.entries(lastInterface().commands)) {
+    const help = await helpOf(name);
+    for (const flag of flags) assert.match(help, new RegExp(`${flag}(?![\\w-])`), `${name} ${flag}`);
+  }
 });
 
 test("the chart has every released value", () => {
   const values = readFileSync(new URL("../../deploy/charts/causeway/values.yaml", import.meta.url), "utf8");
   const today = typesByPath(parse(values));
-  const released = RELEASES.flatMap((release) => releasedInterface(release).chartValues ?? []);
+  const released = RELEASES.flatMap((release) => releasedNames(release).chartValues ?? []);
   assert.deepEqual(
     released.filter((path) => !today.has(path)),
     [],

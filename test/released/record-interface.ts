@@ -1,6 +1,7 @@
 /**
  * Prints the `interface.json` of a released version. Run it while the demo of that version runs, after `record-state.sh`:
  *   node test/released/record-interface.ts CHECKOUT HTTP_PORT_OF_EAST
+ * Then delete `metrics`, `documents` and `commands` from the file of the release before it.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";

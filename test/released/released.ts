@@ -84,7 +84,8 @@ export const DOCUMENT_PATHS = {
   whatifPromoted: "/whatif?promote=shop/ledger&to=east",
 };
 
-interface ReleasedInterface {
+/** The names in the ConfigMaps, Deployments and Helm releases of users. The `interface.json` of every release keeps them. */
+interface StoredNames {
   readonly settings: readonly {
     readonly key: string;
     /** Absent if the setting can only be in the configuration file. The same applies to `variable`. */
@@ -92,19 +93,29 @@ interface ReleasedInterface {
     readonly variable?: string;
     readonly default: string;
   }[];
-  readonly metrics: Readonly<Record<string, { readonly type: string; readonly labels: readonly string[] }>>;
-  /** For each HTTP response, the type of each value by its path, such as `imports[].ips[]`. */
-  readonly documents: { readonly [name in keyof typeof DOCUMENT_PATHS]?: Readonly<Record<string, string>> };
-  /** The flags of each command. Absent in a release without commands. */
-  readonly commands?: Readonly<Record<string, readonly string[]>>;
   /** Paths of the values of the chart, such as `image.tag`. Absent in a release without a chart. */
   readonly chartValues?: readonly string[];
 }
 
-export function releasedInterface(release: Release): ReleasedInterface {
-  return JSON.parse(
-    readFileSync(new URL(`${release}/interface.json`, import.meta.url), "utf8"),
-  ) as ReleasedInterface;
+/** What programs use. Only the `interface.json` of the last release has it. */
+interface ProgramInterface {
+  readonly metrics: Readonly<Record<string, { readonly type: string; readonly labels: readonly string[] }>>;
+  /** For each HTTP response, the type of each value by its path, such as `imports[].ips[]`. */
+  readonly documents: { readonly [name in keyof typeof DOCUMENT_PATHS]: Readonly<Record<string, string>> };
+  /** The flags of each command. */
+  readonly commands: Readonly<Record<string, readonly string[]>>;
+}
+
+function readInterface(release: Release): unknown {
+  return JSON.parse(readFileSync(new URL(`${release}/interface.json`, import.meta.url), "utf8"));
+}
+
+export function releasedNames(release: Release): StoredNames {
+  return readInterface(release) as StoredNames;
+}
+
+export function lastInterface(): ProgramInterface {
+  return readInterface(LAST_RELEASE) as ProgramInterface;
 }
 
 /** Objects in the API server of a cluster, as the text of a demo's `state.json`. */

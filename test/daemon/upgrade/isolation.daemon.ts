@@ -2,8 +2,15 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
+import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../../src/demo/ports.ts";
-import { RELEASES_WITH_ISOLATIONS, releasedStateAfter, sampleOf } from "../../released/released.ts";
+import { fields, items } from "../../../src/text/json.ts";
+import {
+  RELEASES_WITH_ISOLATIONS,
+  RELEASES_WITH_PORTLESS_SLICES,
+  releasedStateAfter,
+  sampleOf,
+} from "../../released/released.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startDemoOnFreePorts } from "../../support/start-demo.ts";
 import { ready } from "../demo-clusters.ts";
@@ -12,22 +19,50 @@ import { endpointsIn, expectInUse } from "./observe.ts";
 
 const FIRST_PORT_BASE = 20_300;
 
+/** Starts a cluster with its stored objects. Its peers run no daemons, so it knows only what it has stored. */
+async function startAlone(id: string, state: string, parts: AsyncDisposableStack): Promise<RunningCluster> {
+  const folder = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-isolation-`)).path;
+  mkdirSync(`${folder}/${id}`);
+  writeFileSync(`${folder}/${id}/state.json`, state);
+  const idle = `${folder}/idle.js`;
+  writeFileSync(idle, "setTimeout(() => {}, 300_000);");
+  const demo = await startDemoOnFreePorts(FIRST_PORT_BASE, {
+    folder,
+    keepState: true,
+    programOf: (each) => (each === id ? undefined : idle),
+    settings: { gossip: { unknownSeconds: 120 } },
+  });
+  const cluster = parts.use(demo).clusters.find((each) => each.id === id)!;
+  await ready(cluster);
+  return cluster;
+}
+
+for (const release of sampleOf(RELEASES_WITH_PORTLESS_SLICES))
+  test(`the slice without ports that ${release} stored for a standby is written again with its pods and their ports`, async () => {
+    await using parts = new AsyncDisposableStack();
+    const { api } = await startAlone("west", releasedStateAfter(release, "west", 60_000), parts);
+    const labelSelector =
+      "multicluster.kubernetes.io/service-name=ledger,multicluster.kubernetes.io/source-cluster=east";
+    const readStandby = () =>
+      api.storage.list(SLICES, { labelSelector }).map((slice) => {
+        const { ports, endpoints } = fields(slice);
+        const { name, annotations } = slice.metadata;
+        return { name, ports, endpoints, owner: annotations?.["causeway.dev/owner"] };
+      });
+    const stored = readStandby();
+    assert.deepEqual(
+      stored.map(({ ports, endpoints }) => [items(ports).length, items(endpoints).length]),
+      [[0, 2]],
+    );
+    assert.match(stored[0]!.owner ?? "", /"port":8080/);
+    api.storage.delete(SLICES, { namespace: "shop", name: stored[0]!.name });
+    await eventually(async () => assert.deepEqual(readStandby(), stored));
+  });
+
 for (const release of sampleOf(RELEASES_WITH_ISOLATIONS))
   test(`the isolation, the hold under Freeze and the mixed regions of ${release} continue`, async () => {
-    using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-isolation-`);
-    mkdirSync(`${folder.path}/east`);
-    writeFileSync(`${folder.path}/east/state.json`, releasedStateAfter(release, "east-isolated", 60_000));
-    // The peers run no daemons, so east knows only what it has stored.
-    const idle = `${folder.path}/idle.js`;
-    writeFileSync(idle, "setTimeout(() => {}, 300_000);");
-    await using demo = await startDemoOnFreePorts(FIRST_PORT_BASE, {
-      folder: folder.path,
-      keepState: true,
-      programOf: (id) => (id === "east" ? undefined : idle),
-      settings: { gossip: { unknownSeconds: 120 } },
-    });
-    const east = demo.clusters.find(({ id }) => id === "east")!;
-    await ready(east);
+    await using parts = new AsyncDisposableStack();
+    const east = await startAlone("east", releasedStateAfter(release, "east-isolated", 60_000), parts);
 
     // New local pods show that the slices are written by this version, and are not only the recorded ones.
     for (const [name, network] of Object.entries({ frozen: "10.10.71", held: "10.10.72" })) {

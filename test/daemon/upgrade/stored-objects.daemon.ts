@@ -10,6 +10,8 @@ import { defined, fields, items } from "../../../src/text/json.ts";
 import {
   DOCUMENT_PATHS,
   EARLY_RELEASES,
+  LAST_RELEASE,
+  lastInterface,
   RECORDED_OUTSIDE,
   RELEASES,
   RELEASES_WITH_HISTORY,
@@ -19,7 +21,6 @@ import {
   RELEASES_WITH_ZONES,
   RELEASES_WITHOUT_TERMS,
   releasedHistory,
-  releasedInterface,
   releasedObjects,
   releasedState,
   releasedStateAfter,
@@ -182,41 +183,41 @@ for (const release of RELEASES)
         assert.deepEqual(firstPods(storage.list(SLICES)), stored);
       });
 
-    test("appear with the same fields and metrics over HTTP", async () => {
-      // This field exists only for a path that is not verified. One that has worked is reported as broken after seconds.
-      if (releasedInterface(release).documents.status?.["peers[].path.percentInUse"])
+    if (release === LAST_RELEASE)
+      test("appear with the same fields and metrics over HTTP", async () => {
+        // This field exists only for a path that is not verified. One that has worked is reported as broken after seconds.
         await forgetPath(clusters.of("north"), "east");
-      const get = async (id: string, path: string) =>
-        fetch(`http://${DEMO_HOST}:${clusters.of(id).ports.http}${path}`);
-      for (const [document, released] of Object.entries(releasedInterface(release).documents))
-        await eventually(`/${document} has all fields`, async () => {
-          const all = [];
-          const route = DOCUMENT_PATHS[document as "status"];
-          // Traffic that stays on a lost cluster has no endpoints. On a drained one, it has a last resort.
-          const urls = document === "whatif" ? [route, `${route}&drain=true`] : [route];
-          for (const id of CLUSTERS) for (const url of urls) all.push(await (await get(id, url)).json());
-          const today = typesByPath({ all });
-          for (const [path, types] of Object.entries(released)) {
-            const found = [...(today.get(`all[].${path}`) ?? [])];
-            assert(
-              found.some((type) => types.split("|").includes(type)),
-              `${path} was ${types}, and is ${found.join() || "gone"}`,
-            );
+        const get = async (id: string, path: string) =>
+          fetch(`http://${DEMO_HOST}:${clusters.of(id).ports.http}${path}`);
+        for (const [document, released] of Object.entries(lastInterface().documents))
+          await eventually(`/${document} has all fields`, async () => {
+            const all = [];
+            const route = DOCUMENT_PATHS[document as "status"];
+            // Traffic that stays on a lost cluster has no endpoints. On a drained one, it has a last resort.
+            const urls = document === "whatif" ? [route, `${route}&drain=true`] : [route];
+            for (const id of CLUSTERS) for (const url of urls) all.push(await (await get(id, url)).json());
+            const today = typesByPath({ all });
+            for (const [path, types] of Object.entries(released)) {
+              const found = [...(today.get(`all[].${path}`) ?? [])];
+              assert(
+                found.some((type) => types.split("|").includes(type)),
+                `${path} was ${types}, and is ${found.join() || "gone"}`,
+              );
+            }
+            return true;
+          });
+        exportService(clusters.of("west"), "db"); // Some metrics have labels only after a change.
+        await eventually("/metrics has all metrics and labels", async () => {
+          const text = (
+            await Promise.all(CLUSTERS.map(async (id) => (await get(id, "/metrics")).text()))
+          ).join("");
+          for (const [name, { type, labels }] of Object.entries(lastInterface().metrics)) {
+            assert(text.includes(`# TYPE ${name} ${type}\n`), name);
+            for (const label of labels) assert.match(text, new RegExp(`^${name}\\w*\\{.*\\b${label}="`, "m"));
           }
           return true;
         });
-      exportService(clusters.of("west"), "db"); // Some metrics have labels only after a change.
-      await eventually("/metrics has all metrics and labels", async () => {
-        const text = (await Promise.all(CLUSTERS.map(async (id) => (await get(id, "/metrics")).text()))).join(
-          "",
-        );
-        for (const [name, { type, labels }] of Object.entries(releasedInterface(release).metrics)) {
-          assert(text.includes(`# TYPE ${name} ${type}\n`), name);
-          for (const label of labels) assert.match(text, new RegExp(`^${name}\\w*\\{.*\\b${label}="`, "m"));
-        }
-        return true;
       });
-    });
 
     if (isEarly) return;
 
