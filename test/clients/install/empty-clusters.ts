@@ -14,9 +14,11 @@ import { after } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parse, stringify } from "yaml";
 import { CertificateController } from "../../../src/controllers/certificate/certificate-controller.ts";
+import { demoClusters } from "../../../src/demo/clusters.ts";
 import { DaemonProcess, THIS_PROGRAM } from "../../../src/demo/daemon-process.ts";
 import { queryDns } from "../../../src/dns/dns-client.ts";
 import type { ApiServer } from "../../../src/embedded-kubernetes/api/server.ts";
+import type { StoredState } from "../../../src/embedded-kubernetes/api/stored-state.ts";
 import { startControllers } from "../../../src/embedded-kubernetes/controllers/controllers.ts";
 import { DaemonError } from "../../../src/model/errors.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
@@ -52,6 +54,8 @@ export class EmptyCluster implements AsyncDisposable {
   hasLoadBalancer = true;
   /** While set, the daemon keeps running with its old settings. */
   isRolloutPaused = false;
+  /** No daemon starts while the Deployment has this image. */
+  missingImage: string | undefined;
   daemon: DaemonProcess | undefined;
   #checksum: string | undefined;
   readonly #folder: string;
@@ -166,6 +170,7 @@ export class EmptyCluster implements AsyncDisposable {
       this.daemon = undefined;
       this.#checksum = checksum;
     }
+    if (this.missingImage && JSON.stringify(deployment.spec).includes(`"${this.missingImage}"`)) return;
     if (files.length > 0) this.daemon ??= await this.#startDaemon();
   }
 
@@ -217,8 +222,11 @@ case "$*" in
 esac`;
 }
 
-/** Starts two clusters for the tests of one file, and makes them the contexts of kubectl in this process. */
-export async function useEmptyClusters(): Promise<{
+/**
+ * Starts two clusters for the tests of one file, and makes them the contexts of kubectl in this process.
+ * @param stateOf gives a cluster the objects of the demo's cluster with that id, and so its nodes and address ranges
+ */
+export async function useEmptyClusters(stateOf?: (id: string) => StoredState): Promise<{
   east: EmptyCluster;
   west: EmptyCluster;
   folder: string;
@@ -238,14 +246,16 @@ export async function useEmptyClusters(): Promise<{
     KUBECACHEDIR: `${folder}/cache`,
   });
   const start = async (id: string, number: number) => {
-    const { server, api, caPem } = await startEmptyApi(id, folder, parts);
-    const nodes = [{ name: id, zone: "eu-a", region: "eu", address: `172.30.${number}.1` }];
+    const demo = stateOf && demoClusters(0).find((each) => each.id === id);
+    const contents = demo && { serviceCidrs: demo.serviceCidrs, state: stateOf(id) };
+    const { server, api, caPem } = await startEmptyApi(id, folder, parts, contents);
+    const nodes = demo?.nodes ?? [{ name: id, zone: "eu-a", region: "eu", address: `172.30.${number}.1` }];
     const delays = { startMs: 10, readyMs: 10, stopMs: 10 };
     parts.use(
       await startControllers({
         storage: server.storage,
         nodes,
-        podCidrs: [`10.${number}.0.0/16`],
+        podCidrs: demo?.podCidrs ?? [`10.${number}.0.0/16`],
         delays,
         caPem,
       }),
