@@ -17,7 +17,7 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
-          # The tests of compatibility run the code of released commits.
+          # The tests of compatibility run the code of the last release.
           fetch-depth: 0
           persist-credentials: false
       - run: npm ci --no-audit --no-fund

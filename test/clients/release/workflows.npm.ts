@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { cpSync, globSync, mkdirSync, mkdtempDisposableSync, readFileSync } from "node:fs";
+import { cpSync, globSync, mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { PROJECT, runTool } from "../../../deploy/release/project.ts";
 import { installFromConda } from "../../cluster/programs/conda.ts";
-import { RELEASES } from "../../released/released.ts";
+import { LAST_RELEASE } from "../../released/released.ts";
 import { TOOL_VERSIONS } from "./tool-versions.ts";
 
 interface Job {
@@ -14,6 +14,8 @@ interface Job {
   readonly container?: string;
   readonly steps?: readonly { readonly name?: string; readonly uses?: string; readonly run?: string }[];
 }
+
+const RELEASE_LIST = "test/released/released.ts";
 
 const textOf = (name: string) => readFileSync(`${PROJECT}.github/workflows/${name}.yaml`, "utf8");
 const jobsOf = (name: string) => (parse(textOf(name)) as { jobs: Record<string, Job> }).jobs;
@@ -59,7 +61,7 @@ test("a pull request first gets the checks that CONTRIBUTING.md asks for, withou
 async function runCi(stages: readonly string[], failing = ""): Promise<string> {
   using clone = mkdtempDisposableSync(`${tmpdir()}/causeway-stages-`);
   cpSync(`${PROJECT}.ci`, `${clone.path}/.ci`, { recursive: true });
-  mkdirSync(`${clone.path}/test/released/${RELEASES[0]}`, { recursive: true });
+  cpSync(`${PROJECT}${RELEASE_LIST}`, `${clone.path}/${RELEASE_LIST}`);
   const script = `npm() { echo "npm $*"; [ "$*" != "${failing}" ]; }
     bash() { shift 5; "$@"; }; git() { :; }; tar() { :; }; nice() { :; }; apt-get() { :; }; source "$0"`;
   return await runTool("bash", ["-c", script, `${clone.path}/.ci/run`, ...stages]);
@@ -90,14 +92,14 @@ test(".ci/run names the stage that has failed, also one in the background", asyn
   await assert.rejects(runCi([], "run test:daemon"), { stderr: /To repeat it: \.ci\/run daemons\n/ });
 });
 
-test(".ci/run fails at once in a clone that lacks a released commit", async () => {
+test(".ci/run fails at once in a clone that lacks the last release", async () => {
   using clone = mkdtempDisposableSync(`${tmpdir()}/causeway-shallow-`);
   cpSync(`${PROJECT}.ci`, `${clone.path}/.ci`, { recursive: true });
-  mkdirSync(`${clone.path}/test/released/${RELEASES[0]}`, { recursive: true });
+  cpSync(`${PROJECT}${RELEASE_LIST}`, `${clone.path}/${RELEASE_LIST}`);
   await runTool("git", ["init", clone.path]);
   await assert.rejects(runTool("bash", [`${clone.path}/.ci/run`]), {
     stdout: "",
-    stderr: /lacks the released commit/,
+    stderr: new RegExp(`lacks the last release, commit ${LAST_RELEASE}\\.`),
   });
 });
 

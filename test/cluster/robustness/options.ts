@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../../src/model/errors.ts";
+import { LAST_RELEASE } from "../../released/released.ts";
 import { HarnessError } from "../errors.ts";
 import { type Plan, parsePlan, planSeed } from "./plan.ts";
 
@@ -13,7 +14,7 @@ Plays overlapping faults on real API servers and daemons. A seed takes about fiv
   --plan FILE            plays a plan that a failed run has printed, instead of seeds; can be repeated
   --print                only prints the plans
   --jobs N               plans that run at the same time (default: 1)
-  --release COMMIT       runs the daemon of this commit
+  --release COMMIT       runs the daemon of this commit, or of the "last" release
   --upgrade              with --release: the seeds replace its daemons with today's, one by one
   --logs FOLDER          keeps the logs there, also those of plans that pass
 `;
@@ -58,7 +59,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
       plans,
       isPrintOnly: values.print,
       jobs: positive("jobs", values.jobs),
-      release: values.release,
+      release: values.release === "last" ? LAST_RELEASE : values.release,
       logs: values.logs,
     };
   } catch (cause) {

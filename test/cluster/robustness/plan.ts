@@ -3,7 +3,7 @@ import { between, pick, seededRandom } from "../../sim/world/random.ts";
 import { HarnessError } from "../errors.ts";
 
 interface Traits {
-  /** Releases up to 0.9.0 do not survive the fault, so an upgrade spares their clusters. */
+  /** A cluster gets this fault only after its upgrade, so that a violation is one of today's code. */
   readonly isHalfFailure?: true;
   /** A cluster has at most one of these faults, because a restore would bring back or end another. */
   readonly isExclusive?: true;
