@@ -67,6 +67,14 @@ export function isPlatformNamespace(namespace: string): boolean {
   return namespace.startsWith("kube-") || namespace.startsWith("openshift");
 }
 
+/** The names of the objects that `verify` creates begin with this text. */
+export const VERIFY_PREFIX = "causeway-verify-";
+
+/** Whether a service is one that `verify` exports, and lets fail on purpose. */
+export function isTestService(service: ServiceName): boolean {
+  return nameOf(service).startsWith(VERIFY_PREFIX);
+}
+
 /** Compares texts by code units, independently of the locale. */
 export function byText(a: string, b: string): number {
   if (a === b) return 0;

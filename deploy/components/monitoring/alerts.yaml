@@ -69,7 +69,7 @@ spec:
           labels: { severity: warning, namespace: "{{ $labels.service_namespace }}" }
           annotations:
             summary: "{{ if $labels.service_name }}Service {{ $labels.service_namespace }}/{{ $labels.service_name }} has only last-resort endpoints{{ else }}Imported services that have only last-resort endpoints: {{ $value }}{{ end }}"
-            description: No other endpoints can be used for at least one port. For example, these are terminating, or their clusters are unreachable, drained or recovering from failures. `kubectl causeway status` names each service and the reason.
+            description: No other endpoints can be used for at least one port. For example, these are terminating or not ready, or their clusters are unreachable, drained or recovering from failures. `kubectl causeway status` names each service and the reason.
             runbook_url: deploy/runbooks/services/CausewayOnLastResort.md
         - alert: CausewayServiceFailedOver
           expr: max without (state) (causeway:state:sustained{state="failed_over"})

@@ -1,17 +1,22 @@
 /** What `explain` says about the name of a pod below a Service with the mode `all-pods`. */
 import { byText, namespaceOf } from "../../model/names.ts";
 import { addressLabel } from "../../model/network/address.ts";
+import { findNamedPod } from "../../resolve/report/named-pods.ts";
 import { isForbidden } from "../../setup/api-error.ts";
 import { listText } from "../../text/printable.ts";
 import { CLUSTER_ZONE, type ClientName, formatName } from "../common/client-name.ts";
 import type { Kubectl } from "../kubectl.ts";
-import type { NameProblem } from "./explained-name.ts";
+import { describeNamedPod, type KnownFacts, type NameProblem } from "./explained-name.ts";
 import { type ListedPod, readPodSet } from "./pod-sets.ts";
 
 const MAX_LISTED_NAMES = 10;
 
 /** Reads the EndpointSlices from which the cluster's DNS answers, so it needs no access to the daemon. */
-export async function checkPodName(kubectl: Kubectl, { service, prefix }: ClientName): Promise<NameProblem> {
+export async function checkPodName(
+  kubectl: Kubectl,
+  { service, prefix }: ClientName,
+  { explanation }: KnownFacts,
+): Promise<NameProblem> {
   const host = formatName(service, CLUSTER_ZONE, prefix);
   let pods: readonly ListedPod[];
   try {
@@ -26,10 +31,13 @@ export async function checkPodName(kubectl: Kubectl, { service, prefix }: Client
   const found = pods.filter((pod) => labelOf(pod) === prefix);
   if (found.length > 0) {
     const targets = new Set(found.map(({ address, cluster = "this cluster" }) => `${address} in ${cluster}`));
-    return {
-      severity: "info",
-      message: `The EndpointSlices list ${host} at ${listText([...targets])}. DNS was not queried: verify -n ${namespaceOf(service)} tests the names of remote pods`,
-    };
+    const listed = `The EndpointSlices list ${host} at ${listText([...targets])}`;
+    const pod = findNamedPod(explanation, found[0]!.cluster, (each) =>
+      found.some(({ address }) => address === each.address),
+    );
+    const problem: NameProblem = pod ? describeNamedPod(listed, pod) : { severity: "info", message: listed };
+    const note = `DNS was not queried: verify -n ${namespaceOf(service)} tests the names of remote pods`;
+    return { ...problem, message: `${problem.message}. ${note}` };
   }
   const labels = [...new Set(pods.map(labelOf))].sort(byText);
   const others = labels.length === 0 ? "" : `, only ${listText(labels, MAX_LISTED_NAMES)}`;

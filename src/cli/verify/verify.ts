@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { CLI_COMMAND } from "../../config/command-names.ts";
-import { isDnsLabel } from "../../model/names.ts";
+import { isDnsLabel, VERIFY_PREFIX } from "../../model/names.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
@@ -33,7 +33,7 @@ import {
   testPodSets,
 } from "./pod-set-cases.ts";
 import { Probe, type RunningProbe } from "./probe.ts";
-import { NAME_PREFIX, type ProbeSpec } from "./probe-objects.ts";
+import type { ProbeSpec } from "./probe-objects.ts";
 import { findSites, type Site } from "./sites.ts";
 import { sourceLines } from "./source-addresses.ts";
 
@@ -78,7 +78,7 @@ export const command: Command = defineCommand({
     const tests = parseChoices("--only", values.only, TESTS);
     if (values["all-nodes"] && tests.every((test) => test === "failover"))
       throw usageError("--all-nodes repeats dns and connect, so --only must include one of them");
-    const run = NAME_PREFIX + randomBytes(4).toString("hex");
+    const run = VERIFY_PREFIX + randomBytes(4).toString("hex");
     const namespace = parseNamespace("--namespace", values.namespace ?? run);
     const { zone } = values;
     if (zone?.split(".").every(isDnsLabel) === false)

@@ -5,6 +5,7 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import type { MemberView } from "../../model/member.ts";
 import { parseHostPort } from "../../model/network/host-port.ts";
 import { PATH_TEXTS } from "../../model/path.ts";
+import { countsAsReady } from "../../model/pods.ts";
 import { kindOf, type Recovery } from "../../model/problems.ts";
 import type { Endpoint } from "../../model/record.ts";
 import type { Problem } from "../../problems/problem.ts";
@@ -152,6 +153,6 @@ function hasReadyEndpoint(table: Table, cluster: string, { service, node, addres
   const services = service === undefined ? [...table.values()] : [table.get(service)];
   return services.some((imported) => {
     const exporter = imported?.clusters.find((each) => each.cluster === cluster);
-    return exporter?.endpoints.some(({ endpoint }) => endpoint.ready && isMeant(endpoint));
+    return exporter?.endpoints.some(({ endpoint }) => countsAsReady(endpoint) && isMeant(endpoint));
   });
 }

@@ -17,13 +17,13 @@ export const TRAFFIC_GAUGES: readonly MetricSpec[] = [
   },
   {
     name: "causeway_imports",
-    help: "Imported services by state. ready; terminating: no endpoint is ready, terminating ones still serve; nothing_ready: no endpoint can be reached; node_local: only pods on the nodes of the exporting cluster can reach it; refused: the API server rejects the import; missing_namespace: not imported.",
+    help: "Imported services by state. ready; terminating: no endpoint is ready, terminating ones still serve; unready: no pod is ready, but publishNotReadyAddresses lists some; starting: no endpoint yet, in the first 10 minutes of a new service; nothing_ready: no endpoint can be reached; node_local: only pods on the nodes of the exporting cluster can reach it; refused: the API server rejects the import; missing_namespace: not imported.",
     labels: ["type", "state"],
     read: ({ importSums }) => importSums.states.samples,
   },
   {
     name: "causeway_import_traffic",
-    help: "Imported services by the destination of their traffic. nearest: the first tier, or every cluster without a policy; shared: the first tier and others; further: other tiers; last_resort: only endpoints of unreachable or restricted clusters, or terminating ones; nothing: no endpoint.",
+    help: "Imported services by the destination of their traffic. nearest: the first tier, or every cluster without a policy; shared: the first tier and others; further: other tiers; last_resort: only endpoints of unreachable or restricted clusters, or terminating or unready ones; nothing: no endpoint.",
     labels: ["to"],
     read: ({ importSums }) => importSums.traffic.samples,
   },

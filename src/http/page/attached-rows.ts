@@ -11,6 +11,7 @@ type AttachedState =
   | "notAttached"
   | "partlyAttached"
   | "nothing"
+  | "last_resort"
   | "further"
   | "shared"
   | "nearest";
@@ -29,6 +30,7 @@ export function attachedState(
   if (!attached) return "notAttached";
   if (shares.some(({ cluster }) => broken.has(cluster))) return "cutOff";
   if (problems.some(({ reason }) => reason === "PortUnavailable")) return "nothing";
+  if (problems.some(({ reason }) => reason === "LastResort")) return "last_resort";
   if (problems.some(({ reason }) => PROBLEMS[reason].severity !== "info")) return "partlyAttached";
   const prefersOwnPods = keepsOwnPods && mode !== "all-pods";
   if (!prefersOwnPods || shares.every(({ cluster }) => cluster === self)) return "nearest";

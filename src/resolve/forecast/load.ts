@@ -2,9 +2,10 @@
 import { Counts } from "../../model/counts.ts";
 import type { TierCluster, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import { countsAsReady } from "../../model/pods.ts";
 import { type IpFamily, isDraining } from "../../model/record.ts";
 import { addressesOf, countPodsIn } from "../table/compact-endpoints.ts";
-import { partsOf, routesOf } from "../traffic/routes.ts";
+import { partOf, partsOf, routesOf } from "../traffic/routes.ts";
 import { sharesOf } from "../traffic/shares.ts";
 
 /** The ready pods of a cluster that receives traffic, and its part of the traffic of one client cluster, 0 to 1. */
@@ -43,7 +44,7 @@ export function listUses(
   const exporterCounts = countEach(machines);
   return exporters.flatMap((exporter, at) => {
     const share = shares.find(({ cluster }) => cluster === exporter.cluster)?.reachedRatio;
-    if (!share) return [];
+    if (!share || partOf(routes, exporter.cluster)?.because === "onlyPublished") return [];
     const sharedAddresses = machines[at]!.filter((address) => exporterCounts.countOf(address) > 1);
     const use = { cluster: exporter.cluster, pods: countServing(exporter), share };
     return sharedAddresses.length === 0 ? use : { ...use, sharedAddresses };
@@ -68,11 +69,11 @@ function countEach(lists: Iterable<Iterable<string>>): Counts<string> {
   return counts;
 }
 
-/** Failed and terminating pods count only if the cluster has no others. */
+/** Failed, unready and terminating pods count only if the cluster has no others. */
 function countServing(exporter: ImportedCluster): number {
   return (
     exporter.backingPods?.ready ||
-    countPodsIn(exporter, ({ endpoint, failure }) => endpoint.ready && failure === undefined) ||
+    countPodsIn(exporter, ({ endpoint, failure }) => countsAsReady(endpoint) && failure === undefined) ||
     countPodsIn(exporter, ({ endpoint }) => endpoint.ready) ||
     countPodsIn(exporter, ({ endpoint }) => isDraining(endpoint)) ||
     1

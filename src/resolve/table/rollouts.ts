@@ -1,6 +1,6 @@
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
-import { isPresent } from "../../model/pods.ts";
+import { countsAsReady, isPresent } from "../../model/pods.ts";
 import { addressesOf, countEndpoints, haveSameEndpoints } from "./compact-endpoints.ts";
 
 /** A rollout lasts this long after a pod was added or deleted, because the next one may have no address yet. */
@@ -58,5 +58,5 @@ function listPods(cluster: ImportedCluster): string {
 
 function hasUnreadyPods(cluster: ImportedCluster): boolean {
   const { ready = 0, total = 0 } = cluster.backingPods ?? {};
-  return ready < total || countEndpoints(cluster, ({ endpoint }) => !endpoint.ready) > 0;
+  return ready < total || countEndpoints(cluster, ({ endpoint }) => !countsAsReady(endpoint)) > 0;
 }

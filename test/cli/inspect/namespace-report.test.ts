@@ -82,11 +82,13 @@ test("explain shows the endpoints of the EndpointSlices if the user may not quer
       slice({}, "10.1.0.1", { ready: false, serving: false }),
       slice(fromWest, "10.2.0.1", {}),
       slice(fromWest, "10.2.0.2", { ready: false, serving: true, terminating: true }),
+      slice(fromWest, "10.2.0.3", { ready: true, serving: false }),
     ],
   });
   await expectCommand(
     "explain shop/cart",
     0,
+    /west +10\.2\.0\.3 +not ready$/m,
     /^✓ east: shop\/cart \(ClusterSetIP 10\.96\.0\.9\)\n +Traffic goes to west/,
     /this cluster +10\.1\.0\.1 +not used\n +west +10\.2\.0\.1 +ready\n +west +10\.2\.0\.2 +reserve/,
   );

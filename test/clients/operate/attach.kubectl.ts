@@ -278,10 +278,10 @@ test("explain, whatif, drain and promote say what happens to the names of pods w
     /NAMES +Service shop\/db: it would keep listing the drained pods of west \(db-0, db-1\)/,
     /No restart is suggested for shop\/db/,
   );
+  await awaitCommand(`explain db-1.${NAME} --context east`, 0, /cluster\.local at 10\.20\..* in west: ready/);
   await awaitCommand(
-    `explain db-1.${NAME} --context east`,
+    `explain ${NAME} --context east`,
     0,
-    /cluster\.local at 10\.20\./,
     /left out: west is draining.*; Service shop\/db still lists it, with its name/,
   );
   await expectCommand(`undrain west --service shop/db ${ALL}`, 0);

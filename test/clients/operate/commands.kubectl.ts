@@ -141,7 +141,7 @@ test("drain --service drains one export in all clusters, and undrain ends only t
   );
 });
 
-test("verify resolves the probes of other clusters, fails over, and deletes its namespace", async () => {
+test("verify resolves the probes of other clusters, fails over, and leaves no namespace and no history", async () => {
   await expectCommand(
     `verify --contexts east,west --junit ${folder}/junit.xml`,
     0,
@@ -154,6 +154,8 @@ test("verify resolves the probes of other clusters, fails over, and deletes its 
       "the namespace is gone",
       () => !api.storage.list(NAMESPACES).some(({ metadata }) => metadata.name.includes("verify")),
     );
+  assert.doesNotMatch(await expectCommand(`history ${CONTEXTS}`, 0), /causeway-verify/);
+  assert.doesNotMatch(await awaitCommand(`status ${CONTEXTS}`, 0), /causeway-verify/);
 });
 
 test("game-day finds a drain and a lost zone as predicted", async () => {

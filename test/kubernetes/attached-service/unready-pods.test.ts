@@ -6,11 +6,14 @@ import type { JsonObject } from "../../../src/text/json.ts";
 import { NORTH, WEST } from "../../resolve/builders.ts";
 import type { World } from "../world.ts";
 import {
+  ALL_NAMES,
   ALL_PODS,
   ATTACH,
   exportFrom,
+  IN_NORTH,
   IN_WEST,
   LOCAL_FIRST,
+  OWN,
   pod,
   putService,
   recordsOf,
@@ -87,3 +90,15 @@ for (const [what, change] of [
     change(world);
     assert.equal(await problemsAfter(world, 200), "");
   });
+
+test("a Service that lists only unready named pods reports a last resort, until one of them is ready", async () => {
+  await using world = await stretched(ALL_PODS, { publishNotReadyAddresses: true });
+  setOwnPods(world, pod("db-0", OWN, UNREADY));
+  exportFrom(world, WEST, [pod("db-1", IN_WEST, UNREADY)]);
+  assert.equal(await problemsAfter(world, 20), "");
+  exportFrom(world, NORTH, [pod("db-2", IN_NORTH, UNREADY)]);
+  assert.match(await problemsAfter(world, 20), /^LastResort: No pod that the Service lists is ready/);
+  assert.deepEqual(await recordsOf(world), ALL_NAMES);
+  setOwnPods(world, pod("db-0", OWN));
+  assert.equal(await problemsAfter(world, 20), "");
+});

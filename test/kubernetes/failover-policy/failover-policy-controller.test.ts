@@ -310,7 +310,7 @@ for (const { title, spec, says, words } of ODD) {
   });
 }
 
-test("a FailoverPolicy of a headless service reports that its tiers need dns.headless: Nearest", async () => {
+test("a FailoverPolicy of a headless service reports that its tiers need dns.headless: Nearest, unless it has a probe", async () => {
   await using world = await governed({ targetRef: { name: "cart" } });
   for (const { cluster, endpoints } of [EAST_CART, WEST_CART])
     world.setExport(makeState(cluster, { type: "Headless" }, endpoints));
@@ -318,9 +318,11 @@ test("a FailoverPolicy of a headless service reports that its tiers need dns.hea
   const { reason, message } = conditionOf(policy(world), "Accepted");
   assert.equal(reason, "WithoutEffect");
   assert.match(text(message), /^cart is headless, .*; for the nearest only, set dns.headless: Nearest$/);
-  put(world.api, "cart", { targetRef: { name: "cart" }, dns: { headless: "Nearest" } });
-  await world.settle(5_000);
-  assert.equal(conditionOf(policy(world), "Accepted").reason, "Accepted");
+  for (const spec of [{ dns: { headless: "Nearest" } }, { probe: { type: "TCP" } }]) {
+    put(world.api, "cart", { targetRef: { name: "cart" }, ...spec });
+    await world.settle(5_000);
+    assert.equal(conditionOf(policy(world), "Accepted").reason, "Accepted");
+  }
 });
 
 test("a FailoverPolicy of a service with node-local traffic is not in effect, and reports what to change", async () => {

@@ -108,8 +108,8 @@ function consequences({ services, reduced: fewer = [], attached = [], clientClus
   const same = `${numberText(services - listed)}${already.length === 0 ? "" : " more"} of ${numberText(services)} ${services === 1 ? "import" : "imports"}`;
   return [
     forecast.warnings?.map((warning) => h("p", null, badge("warning", "Uncertain"), " ", warning)),
-    forecast.names?.map(({ service, message }) =>
-      h("p", null, badge("warning", "Names"), ` Service ${service}: ${message}`),
+    forecast.names?.map(({ service, isImport, message }) =>
+      h("p", null, badge("warning", "Names"), ` ${isImport ? "" : "Service "}${service}: ${message}`),
     ),
     serviceList("critical", "would have no endpoints", nothing, ({ because }) => shortenTimes(because)),
     serviceList("warning", "would have only a last resort", lastResort, ({ because }) =>
