@@ -1,42 +1,12 @@
 import assert from "node:assert/strict";
-import { type SpawnSyncReturns, spawnSync } from "node:child_process";
-import { mkdtempDisposableSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { createMetrics } from "../../../src/http/metrics/metrics.ts";
 import type { MemberRecord } from "../../../src/model/member.ts";
-import { ALERTS, RULES } from "../../deploy/alerts.ts";
+import { ALERTS } from "../../deploy/alerts.ts";
 import { DASHBOARD_QUERIES } from "../../deploy/dashboard-queries.ts";
 import { counters, gauges, member } from "../../http/facts.ts";
 import { ALERT_CASES, type AlertCase, HEALTHY, type Series } from "./alert-cases.ts";
-
-const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-alerts-`);
-after(() => folder.remove());
-
-function promtool(args: readonly string[], input = ""): SpawnSyncReturns<string> {
-  const result = spawnSync("promtool", args, { cwd: folder.path, input, encoding: "utf8" });
-  assert.equal(result.error, undefined, "promtool is missing: install Debian's package prometheus");
-  return result;
-}
-
-function assertAccepted(command: "check" | "test", content: object): void {
-  writeFileSync(`${folder.path}/input.json`, JSON.stringify(content));
-  const { status, stdout, stderr } = promtool([command, "rules", "input.json"]);
-  assert.equal(status, 0, stdout + stderr);
-}
-
-/** @param interval time between evaluations, and between the samples of a test that has no `interval` */
-function assertRuleTests(interval: string, tests: readonly object[]): void {
-  writeFileSync(
-    `${folder.path}/rules.json`,
-    JSON.stringify({ groups: [{ name: "causeway", rules: RULES }] }),
-  );
-  assertAccepted("test", {
-    rule_files: ["rules.json"],
-    evaluation_interval: interval,
-    tests: tests.map((each) => ({ interval, ...each })),
-  });
-}
+import { assertAccepted, assertRuleTests, onlyFired, promtool } from "./promtool.ts";
 
 function scraped(labels: string, series: Series): readonly object[] {
   return Object.entries(series)
@@ -45,18 +15,6 @@ function scraped(labels: string, series: Series): readonly object[] {
       const [name, own = "}"] = metric.split(/(?<=^\w+)\{/);
       return { series: `${name}{job="causeway-system/causeway",${labels},${own}`, values };
     });
-}
-
-/** Expects that only the watchdog and the given alerts have fired at any time until this minute, each for one set of labels. */
-function onlyFired(minute: number, alerts: readonly string[]): object {
-  return {
-    expr: 'count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[1w]))',
-    eval_time: `${minute}m`,
-    exp_samples: ["Watchdog", ...alerts].map((name) => ({
-      labels: `{alertname="Causeway${name}"}`,
-      value: 1,
-    })),
-  };
 }
 
 function firstFires([name, minute, summary, labels]: NonNullable<AlertCase["fires"]>): readonly object[] {
