@@ -18,6 +18,8 @@ const INTERNAL_ON_HETZNER: Annotations = {
   "load-balancer.hetzner.cloud/disable-public-network": "true",
 };
 
+const GLOBAL_ACCESS = "networking.gke.io/internal-load-balancer-allow-global-access";
+
 /** The annotations for AWS, Azure and Google Cloud. */
 export function internalAnnotations(): Annotations {
   return readManifests("components/internal/service.yaml")[0]?.metadata.annotations ?? {};
@@ -25,6 +27,13 @@ export function internalAnnotations(): Annotations {
 
 export function internalAnnotationsOfAllProviders(): Annotations {
   return { ...internalAnnotations(), ...INTERNAL_AT_CREATION, ...INTERNAL_ON_HETZNER };
+}
+
+/** Whether an annotation asks for something else than an internal load balancer. Google's global access says nothing about that. */
+export function declinesInternal(annotations: Annotations): boolean {
+  return Object.entries(internalAnnotationsOfAllProviders()).some(
+    ([key, value]) => key !== GLOBAL_ACCESS && (annotations[key] ?? value) !== value,
+  );
 }
 
 export function requestsInternal({ metadata: { annotations = {} } }: Service): boolean {
@@ -40,15 +49,16 @@ export function hostsOf({ spec, status }: Service): readonly string[] {
 }
 
 /**
- * Judges by the addresses, because a provider can ignore the annotations. A host name that does not resolve has none. IPv6 counts
- * only without IPv4, because internal load balancers on AWS and Azure can have global IPv6 addresses.
+ * Returns the addresses that show whether a load balancer is public, because a provider can ignore the annotations. A host name that
+ * does not resolve has none. IPv6 counts only without IPv4, because internal load balancers on AWS and Azure can have global IPv6
+ * addresses.
  */
-export async function findPublicAddress(service: Service): Promise<string | undefined> {
+export async function lookUpAddresses(service: Service): Promise<readonly string[]> {
   const lookups = hostsOf(service).map(async (host) =>
     parseAddress(host) ? [host] : lookUpHost(host).catch(() => []),
   );
   const byFamily = Map.groupBy((await Promise.all(lookups)).flat(), familyOf);
-  return (byFamily.get("IPv4") ?? byFamily.get("IPv6"))?.find(isPublicAddress);
+  return byFamily.get("IPv4") ?? byFamily.get("IPv6") ?? [];
 }
 
 interface PublicAddressNote {
@@ -58,7 +68,7 @@ interface PublicAddressNote {
 
 /** @returns undefined if the Service has no public address */
 export async function describePublicAddress(service: Service): Promise<PublicAddressNote | undefined> {
-  const address = await findPublicAddress(service);
+  const address = (await lookUpAddresses(service)).find(isPublicAddress);
   if (address === undefined) return undefined;
   const isWarning = requestsInternal(service);
   const although = isWarning ? ", although it requests an internal load balancer" : "";

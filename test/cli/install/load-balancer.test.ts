@@ -17,6 +17,7 @@ const INTERNAL = {
   "service.beta.kubernetes.io/do-loadbalancer-network": "INTERNAL",
 };
 const WITH_HETZNER = { ...INTERNAL, "load-balancer.hetzner.cloud/disable-public-network": "true" };
+const GLOBAL_ACCESS = "networking.gke.io/internal-load-balancer-allow-global-access";
 const PUBLIC = { ...MONITOR, [SCHEME]: "internet-facing" };
 
 /** @returns the Service's annotations afterwards, except the command's own */
@@ -35,6 +36,16 @@ for (const [flags, expected, outcome] of [
   ["--internal", WITH_HETZNER, "an internal load balancer from all providers"],
   ["--public", PUBLIC, "a public load balancer"],
   [`--service-annotation=${SCHEME}=internet-facing`, PUBLIC, "only what the user has chosen"],
+  [
+    `--service-annotation=${SCHEME}=internal`,
+    INTERNAL,
+    "an internal load balancer from the other providers too",
+  ],
+  [
+    `--service-annotation=${GLOBAL_ACCESS}=false`,
+    { ...INTERNAL, [GLOBAL_ACCESS]: "false" },
+    "an internal load balancer for one region",
+  ],
   ["--service-type=NodePort", {}, "no load balancer"],
 ] as const)
   test(`a first ${`install ${flags}`.trim()} requests ${outcome}, and a repeated one keeps that`, async (t) => {

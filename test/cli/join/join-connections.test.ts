@@ -74,21 +74,30 @@ test("join does not call an invalid trust bundle another CA", async (t) => {
 
 test("join names --public only for a load balancer without a public address that a cluster cannot reach", async (t) => {
   let answering: object = {};
-  const cluster = await twoClusters(t, ({ self }) =>
-    self.cluster === "east" ? { seeds: [{ address: "west.example:7300", ...answering }] } : {},
-  );
+  const cluster = await twoClusters(t, ({ self }) => ({
+    seeds: [
+      self.cluster === "east"
+        ? { address: "west.example:7300" }
+        : { address: "east.example:7300", ...answering },
+    ],
+  }));
   const hosts = mockHostLookups(t);
   cluster.answer(/^west .*\/services\/causeway-gossip/, {
     metadata: { name: "causeway-gossip" },
     spec: { type: "LoadBalancer", ports: [{ port: 7300 }] },
     status: { loadBalancer: { ingress: [{ hostname: "west.example" }] } },
   });
-  const join = (...patterns: readonly RegExp[]) => expectCommand("join --contexts=east,west", 0, ...patterns);
+  const join = (...patterns: readonly RegExp[]) => expectCommand("join --contexts=east,west", 1, ...patterns);
   hosts.set("west.example", ["10.0.0.1"]);
   await join(/load balancer of west has no public address.*\n +.*causeway install --public --context west$/m);
   hosts.set("west.example", ["8.8.8.8"]);
   assert.doesNotMatch(await join(/east cannot reach west/), /--public/);
+  hosts.delete("west.example");
+  assert.doesNotMatch(await join(/east cannot reach west/), /--public/);
   hosts.set("west.example", ["10.0.0.1"]);
-  answering = { cluster: "west" };
-  assert.doesNotMatch(await join(), /--public/);
+  answering = { cluster: "east" };
+  assert.doesNotMatch(
+    await expectCommand("join --contexts=east,west", 0, /east cannot reach west/),
+    /--public/,
+  );
 });
