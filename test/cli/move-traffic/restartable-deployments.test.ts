@@ -35,7 +35,9 @@ test("findRestarts names only the Deployments whose restart interrupts no servic
     ],
   });
   const moved = [...names, "manual"].map((name) => serviceName("shop", name));
-  const { deployments, others } = await findRestarts(kubectl, moved, [serviceName("shop", "writer")]);
+  const { deployments, others } = await findRestarts(kubectl, moved, async (sharing) =>
+    sharing.filter((each) => each === serviceName("shop", "writer")),
+  );
   assert.deepEqual(deployments, ["shop/cart"]);
   assert.deepEqual(
     others.map((each) => each.service),
