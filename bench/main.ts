@@ -27,6 +27,17 @@ const BENCHES: readonly {
   },
   { name: "ingest", about: "CPU time to export and import a service with 10,000 endpoints" },
   {
+    name: "slice-burst",
+    about: "CPU time until a small service is written, after 100 slices of a large one have changed",
+    isLong: true,
+  },
+  {
+    name: "forecast",
+    about: "CPU time of a forecast for 3,000 services, compared with 0.13.0",
+    isLong: true,
+  },
+  { name: "named-policy", about: "services that are resolved for a policy that names one of 2,000" },
+  {
     name: "scale",
     about: "memory with 10,000 imports and 150,000 endpoints, and time until half are imported",
   },
@@ -63,6 +74,10 @@ const BENCHES: readonly {
     about: "CPU time for /metrics with 10,000 failed services, compared with the last release",
   },
   { name: "check", about: "CPU time and logins of the command `check`, compared with the last release" },
+  {
+    name: "status-bytes",
+    about: "bytes that commands about one service or none read, with 300 and 3,000 services",
+  },
   { name: "status", about: "the commands `status` and `services` with 50 clusters and 10,000 services" },
   {
     name: "failover",
@@ -129,6 +144,10 @@ const BENCHES: readonly {
     name: "dns-outside",
     about:
       "time until outside clients no longer get a drained or cut-off cluster from Unbound; needs root and Go",
+  },
+  {
+    name: "dns-headless",
+    about: "CPU time of the DNS table for one changed pod of a large headless service",
   },
   { name: "dns-restart", about: "time without DNS answers after a DNS thread has crashed" },
   {

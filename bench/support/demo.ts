@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
@@ -36,6 +36,25 @@ export async function withDemo<T>(
 /** Like {@link withDemo}, with the default settings and this program as every daemon. */
 export function withDemoOf<T>(program: string, run: (demo: Demo) => Promise<T>): Promise<T> {
   return withDemo({}, run, 1, () => program);
+}
+
+/** Like {@link withDemoOf}, with one cluster that has no examples. */
+export async function withOneCluster<T>(
+  program: string,
+  run: (cluster: RunningCluster, demo: Demo) => Promise<T>,
+): Promise<T> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "causeway-bench-"));
+  const places = [{ id: "east", region: "eu", zones: ["eu-a", "eu-b"], examples: ["namespace"] }];
+  // A starved daemon must not lose its Lease.
+  const settings = { replica: { leaseMs: 60_000, renewMs: 40_000 } };
+  await using demo = await startOnFreePorts({
+    folder: folder.path,
+    places,
+    settings,
+    programOf: () => program,
+  });
+  await untilReady(demo, new AbortController().signal);
+  return await run(demo.clusters[0]!, demo);
 }
 
 async function startOnFreePorts(options: Omit<DemoOptions, "portBase" | "onDaemonExit">): Promise<Demo> {

@@ -19,6 +19,10 @@ export function threadsCpuMsOf(pid: number): number {
   return readdirSync(`/proc/${pid}/task`).reduce((sum, task) => sum + readNanos(task), 0) / 1e6;
 }
 
+export function mainThreadCpuMsOf(pid: number): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8"), 10) / 1e6;
+}
+
 /** Includes the child processes that have ended. */
 export function cpuSecondsWithChildrenOf(pid: number): number {
   return sumCpuSeconds(pid, 4);

@@ -1,0 +1,95 @@
+import assert from "node:assert/strict";
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { parseArgs } from "node:util";
+import { nameOf } from "../../src/model/names.ts";
+import type { Loss } from "../../src/resolve/report/losses.ts";
+import { BusyCluster, preferring, servicesNamed } from "../../test/daemon/busy/busy-cluster.ts";
+import { SLICES } from "../../test/kubernetes/world.ts";
+import { extractRelease } from "../../test/released/source.ts";
+import { NORTH, WEST } from "../../test/resolve/builders.ts";
+import { loadVersion } from "../../test/sim/failover/against/version.ts";
+import type { SimulatedDaemon } from "../../test/sim/failover/daemon.ts";
+import { integer } from "../../test/sim/options.ts";
+import { VERSION_0_13 } from "../support/baseline.ts";
+import { percentile } from "../support/demo.ts";
+import { checkFigure } from "../support/goal.ts";
+
+// Compares the CPU time of a forecast with that of 0.13.0. Two clusters export each service with five pods. A third of the services
+// are attached and have local pods, and a policy prefers west for half of them. Both daemons are followers in this process, and take
+// turns. Options: `--services 3000`, and `--rounds 5`, of which the median counts.
+
+const PODS = 5;
+const LOSSES: Readonly<Record<string, Loss>> = {
+  "the loss of a cluster": { kind: "cluster", name: WEST },
+  "a drain": { kind: "cluster", name: WEST, change: "drain" },
+};
+
+function attach({ api }: BusyCluster, name: string, at: number): void {
+  const metadata = { namespace: "shop", name };
+  api.put("services", {
+    metadata: { ...metadata, annotations: { "causeway.dev/attach": name } },
+    spec: { selector: { app: name }, ports: [{ name: "http", protocol: "TCP", port: 80 }] },
+  });
+  api.put(SLICES, {
+    metadata: { ...metadata, labels: { "kubernetes.io/service-name": name } },
+    addressType: "IPv4",
+    ports: [{ name: "http", protocol: "TCP", port: 8_080 }],
+    endpoints: Array.from({ length: PODS }, (_, pod) => ({
+      addresses: [`10.1.${at >> 5}.${1 + (at & 31) * PODS + pod}`],
+      conditions: { ready: true },
+    })),
+  });
+}
+
+async function start(cluster: BusyCluster, count: number, folder?: string): Promise<SimulatedDaemon> {
+  const services = servicesNamed("s", count);
+  for (const [at, service] of services.entries()) {
+    for (const exporter of [NORTH, WEST])
+      cluster.setPods(exporter, [service], PODS, { labels: at % 2 === 0 ? [["near", "west"]] : [] });
+    if (at % 3 === 0) attach(cluster, nameOf(service), at / 3);
+  }
+  cluster.setPolicy("near", {
+    ...preferring(WEST),
+    targetRef: { selector: { matchLabels: { near: "west" } } },
+  });
+  const daemon = await cluster.start(false, await loadVersion(folder));
+  await cluster.pass(5_000, 1_000);
+  return daemon;
+}
+
+async function measure({ pipeline, kubernetes }: SimulatedDaemon, loss: Loss) {
+  const before = process.threadCpuUsage();
+  const forecast = await pipeline.resolver.forecaster.forecast(
+    [loss],
+    new AbortController().signal,
+    (service) => kubernetes.controllers!.attached.services.of(service),
+    true,
+  );
+  const { user, system } = process.threadCpuUsage(before);
+  return { forecast, cpuMs: (user + system) / 1_000 };
+}
+
+const { values } = parseArgs({
+  options: { services: { type: "string", default: "3000" }, rounds: { type: "string", default: "5" } },
+});
+const count = integer("--services", values.services, 3, 10_000);
+const rounds = integer("--rounds", values.rounds, 1, 100);
+using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-bench-`);
+extractRelease(folder.path, VERSION_0_13, ["test"]);
+await using ownCluster = new BusyCluster();
+await using releasedCluster = new BusyCluster();
+const [own, released] = [await start(ownCluster, count), await start(releasedCluster, count, folder.path)];
+for (const [what, loss] of Object.entries(LOSSES)) {
+  const [ownMs, releasedMs]: [number[], number[]] = [[], []];
+  for (let round = 0; round < rounds; round += 1) {
+    const [today, before] = [await measure(own, loss), await measure(released, loss)];
+    assert.equal(today.forecast?.usage?.length, count + Math.ceil(count / 3));
+    assert.deepEqual(today.forecast, before.forecast);
+    ownMs.push(today.cpuMs);
+    releasedMs.push(before.cpuMs);
+  }
+  const [todayMs, beforeMs] = [percentile(ownMs, 0.5), percentile(releasedMs, 0.5)];
+  console.log(`${what}: ${todayMs.toFixed(0)} ms, and ${beforeMs.toFixed(0)} ms in 0.13.0`);
+  checkFigure("CPU time of the forecast", todayMs / beforeMs, " × 0.13.0", { atMost: 0.5 });
+}
