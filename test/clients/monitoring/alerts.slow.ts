@@ -8,6 +8,7 @@ import { createAuthority } from "../../../src/certificates/authority.ts";
 import { credentialFiles } from "../../../src/demo/credentials.ts";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { SERVICES } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
+import { awaitCommand } from "../../cli/common/expect-command.ts";
 import { exportService, unexportService } from "../../daemon/demo-clusters.ts";
 import { DASHBOARD_QUERIES } from "../../deploy/dashboard-queries.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -43,8 +44,11 @@ test("the outage of a second service raises its own alert while that of the firs
       .sort();
   await kubectl.ok("--context east -n shop scale deployment orders --replicas=0");
   assert.deepEqual(await failedInNorth(), ["shop/orders"]);
-  await kubectl.ok("--context east -n shop create service clusterip empty --tcp=80");
+  // A new service fires only if it has had an endpoint.
+  await kubectl.ok("--context east -n shop expose deployment cart --name=empty --port=80");
   exportService(east, "empty");
+  await awaitCommand("explain shop/empty --contexts east,west,north", 0);
+  await kubectl.ok('--context east -n shop patch service empty -p {"spec":{"selector":{"app":"none"}}}');
   await eventually("a second alert fires", async () => (await failedInNorth()).length > 1);
   assert.deepEqual(await failedInNorth(), ["shop/empty", "shop/orders"]);
   unexportService(east, "empty");
