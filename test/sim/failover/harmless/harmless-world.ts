@@ -172,12 +172,17 @@ export class HarmlessWorld implements AsyncDisposable {
 
   #describe(): string {
     const isSilent = this.#workloads.all.flatMap(listReady).some((pod) => this.#replicas.isHidden(pod));
+    const pods = this.#workloads.all.filter(({ hasHostNetwork }) => !hasHostNetwork).flatMap(listReady);
+    const hasSilentNode = Map.groupBy(pods, ({ node }) => node)
+      .values()
+      .some((onNode) => onNode.every((pod) => this.#workloads.isBlocked(pod)));
+    const silentNode = hasSilentNode ? "; all pods of a node are silent" : "";
     const isUntried = this.#workloads.all.flatMap(listReady).some((pod) => this.#replicas.isUntried(pod));
     const untried = isUntried ? "; some pods have never responded" : "";
     const elections = this.#workloads.all
       .filter(({ hasElection }) => hasElection)
       .map(({ service }) => `; ${service} has an election`);
-    return `in east: ${isSilent ? "some pods are silent for a daemon" : "no trouble"}${untried}${elections.join("")}; ${this.steps.at(-1)}`;
+    return `in east: ${isSilent ? "some pods are silent for a daemon" : "no trouble"}${silentNode}${untried}${elections.join("")}; ${this.steps.at(-1)}`;
   }
 
   async #run(forMs: number): Promise<void> {
