@@ -86,7 +86,7 @@ async function changeAllSlices(cluster: BusyCluster, service: string): Promise<v
 function slowDownExporter(cluster: BusyCluster, { kubernetes }: SimulatedDaemon): () => number {
   const { nodes } = kubernetes.controllers!.exports;
   const mark = nodes.mark.bind(nodes);
-  const runs = { count: (_: ServiceName) => {} };
+  const runs = { count: (service: ServiceName) => service };
   nodes.mark = (state) => {
     runs.count(state.record.service);
     return mark(state);
