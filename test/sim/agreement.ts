@@ -21,7 +21,7 @@ export function assertAgreement(
   clusters: readonly SimCluster[],
   isBeaconRare = false,
 ): void {
-  const needsSessions = simulation.isMesh || (simulation.isStar && !isStarWithOlderVersion(simulation));
+  const needsSessions = simulation.isMesh || simulation.isStar;
   for (const cluster of clusters) {
     const { core, store } = cluster;
     assert.ok(core && store, `${cluster.name} is not running`);
@@ -85,7 +85,6 @@ export function assertNoRootMismatch(clusters: readonly SimCluster[]): void {
 
 /** Asserts that the clusters send almost no frames except heartbeats and beacons. Call it after they have converged. */
 export function assertQuiet(simulation: Simulation): void {
-  if (isStarWithOlderVersion(simulation)) return;
   const before = simulation.clusters.map(framesSent);
   simulation.advance(QUIET_MS);
   for (const [index, cluster] of simulation.clusters.entries()) {
@@ -93,11 +92,6 @@ export function assertQuiet(simulation: Simulation): void {
     const limit = QUIET_FRAMES_PER_PEER * simulation.clusters.length;
     assert.ok(sent <= limit, `${cluster.name} sent ${sent} non-periodic frames while idle`);
   }
-}
-
-/** Up to 0.8.0, a team keeps requesting the heads of the other teams, and a centre closes the sessions that it has dialed. */
-function isStarWithOlderVersion({ isStar, clusters }: Simulation): boolean {
-  return isStar && clusters.some(({ isOlder }) => isOlder);
 }
 
 /** Number of frames that a cluster has sent, without the periodic ones. */

@@ -122,8 +122,6 @@ export class Checkers {
 
   refused(cluster: SimCluster, { peer, reason, message }: Note & { kind: "refused" }): void {
     if ([cluster.name, peer].some((name) => this.#malicious.has(name)) || this.#duplicated.has(peer)) return;
-    // Up to 0.8.0, a team reports the heads of the other teams as refused.
-    if (reason === "CertificateUnknown" && cluster.isTeam && cluster.isOlder) return;
     const failure = `${cluster.name} refused data from ${peer}: ${reason}: ${message}`;
     assert.ok(!VIOLATION_REASONS.has(reason), failure);
   }

@@ -24,8 +24,6 @@ const OTHER_SHAPES = (Object.keys(DETECTED_WITHIN_MS) as Shape[]).filter((shape)
 const STALL_MS = 700;
 const PAUSE_MS = 3_000;
 const RESTART_MAX_MS = 10_000;
-/** An older relay requests probes from only six other clusters. */
-const OLDER_RELAY_CLUSTERS_MAX = 7;
 const OBSERVED_MS = 15_000;
 const OVERLAY_COUNT = 12;
 
@@ -34,8 +32,6 @@ interface Trial {
   readonly set: Simulation;
   /** The cluster that fails. In a set with relays, another cluster has no session with it. */
   readonly target: string;
-  /** Whether a daemon runs this version. The rules apply only to those. */
-  readonly isCurrent: (name: string) => boolean;
 }
 
 /**
@@ -83,7 +79,7 @@ function startTrial(
     set.advance(6_000);
   }
   set.advance(between(random, 0, 5_000));
-  return { shape, set, target, isCurrent: (name) => programOf(name) === THIS_PROGRAM };
+  return { shape, set, target };
 }
 
 function countOf(shape: Shape, random: Random): number {
@@ -91,7 +87,7 @@ function countOf(shape: Shape, random: Random): number {
   return shape === "overlay" ? OVERLAY_COUNT : pick(random, [3, 3, 3, 4, 5, 9]);
 }
 
-function checkTolerated({ shape, set, isCurrent }: Trial, random: Random): void {
+function checkTolerated({ shape, set }: Trial, random: Random): void {
   const { name, cluster } = pick(random, set.clusters);
   const isPause = random() < 0.5;
   const faults = (random() < 0.5 ? [name] : hostsOf(set, cluster)).map(
@@ -104,13 +100,12 @@ function checkTolerated({ shape, set, isCurrent }: Trial, random: Random): void 
   for (const fault of faults) set.timeline.after(fault.atMs, () => set.inject(fault));
   set.advance(OBSERVED_MS);
   for (const { by, note } of set.notes.slice(firstNote)) {
-    if (note.kind !== "peerState" || note.to !== "unreachable" || !isCurrent(by)) continue;
+    if (note.kind !== "peerState" || note.to !== "unreachable") continue;
     assert.fail(`${describe(shape, set, faults)}: ${by} found ${note.cluster} unreachable: ${note.cause}`);
   }
 }
 
-function checkDetected(trial: Trial, random: Random): void {
-  const { shape, set, target } = trial;
+function checkDetected({ shape, set, target }: Trial, random: Random): void {
   const observers = set.clusters
     .filter((each) => each.cluster !== target && each.isJoinedWith(set.cluster(target).cluster))
     .map(({ name }) => name);
@@ -129,27 +124,13 @@ function checkDetected(trial: Trial, random: Random): void {
   };
   if (hasStall) set.timeline.after(stall.atMs, () => set.inject(stall));
   const times = detectionTimes(set, target, faults, OBSERVED_MS - 1);
-  for (const name of observers.filter((observer) => hasTimeLimit(trial, observer))) {
+  for (const name of observers) {
     const isCentre = shape === "star" && !set.cluster(name).isTeam;
     const limitMs = DETECTED_WITHIN_MS[isCentre ? "hubs" : shape] + (hasStall ? STALL_MS : 0);
     const tookMs = times.get(name) ?? Number.POSITIVE_INFINITY;
     const what = describe(shape, set, hasStall ? [...faults, stall] : faults);
     assert.ok(tookMs <= limitMs, `${what}: ${name} detected the failure after ${tookMs} ms`);
   }
-}
-
-/** Older versions do not take part in all checks, so some observers keep the usual timeouts. */
-function hasTimeLimit({ shape, set, target, isCurrent }: Trial, observer: string): boolean {
-  const others = set.clusters.filter(({ cluster }) => cluster !== target);
-  if (others.every(({ name }) => isCurrent(name))) return true;
-  const hasOlderReplicas = others.some(({ name, cluster }) => name !== cluster && !isCurrent(name));
-  return (
-    isCurrent(observer) &&
-    shape !== "mesh" &&
-    set.isMesh &&
-    !hasOlderReplicas &&
-    set.clusters.length <= OLDER_RELAY_CLUSTERS_MAX
-  );
 }
 
 function hostsOf({ clusters }: Simulation, id: string): readonly string[] {

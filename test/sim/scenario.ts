@@ -78,7 +78,7 @@ const SHORT_TIMEOUTS = {
 const RELAYED_MS = 3 * SHORT_TIMEOUTS.beaconMs;
 
 export function scenarioOf(seed: number, options: ScenarioOptions): Scenario {
-  const { clusterCount, hasBrokenHubs, kinds = FAULT_KINDS, beside = [] } = options;
+  const { clusterCount, hasBrokenHubs, kinds = FAULT_KINDS } = options;
   const centreCount = hasBrokenHubs ? 0 : (options.centreCount ?? usualCentreCount(seed));
   const count = clusterCount ?? Math.max(usualClusterCount(seed), centreCount + TEAMS_MIN);
   const names = clusterNames(count);
@@ -92,8 +92,7 @@ export function scenarioOf(seed: number, options: ScenarioOptions): Scenario {
     (kind) => (kind !== "usurp" || replicated.length > 0) && (kind !== "lie" || count > 2),
   );
   const faults = scheduleFaults(seededRandom(`${seed} faults`), hosts, possible, FAULT_PHASE_MS);
-  // Up to 0.8.0, a centre that has just started may send its log only with its next beacon.
-  const hasRareBeacons = seed % 7 === 3 && (centres.length === 0 || beside.length === 0);
+  const hasRareBeacons = seed % 7 === 3;
   return {
     seed,
     clusterCount: count,

@@ -16,7 +16,7 @@ import type { Workload } from "./exports.ts";
 import type { Lease } from "./lease.ts";
 import { LocalClock, WALL_START_MS } from "./local-clock.ts";
 import type { Host, Network, SimLink } from "./network.ts";
-import { type Program, THIS_PROGRAM, type WatchedStore } from "./program.ts";
+import type { Program, WatchedStore } from "./program.ts";
 import { seededRandom } from "./random.ts";
 import type { SimSignatures } from "./signatures.ts";
 import type { Timeline } from "./timeline.ts";
@@ -148,11 +148,6 @@ export class SimCluster implements Host {
   identity(): Pick<LinkPeer, "cluster" | "leaf" | "notAfterMs"> {
     const { cluster, leaf, notAfterMs } = this.#identity;
     return { cluster, leaf, notAfterMs };
-  }
-
-  /** Whether it runs another version, such as a release. */
-  get isOlder(): boolean {
-    return this.#options.program !== THIS_PROGRAM;
   }
 
   /** Whether it has the settings of a team of a star. */

@@ -61,15 +61,6 @@ export class LinkerdModel {
     }
   }
 
-  /** Rebuilds each stream in which the proxy and the controller have different backends, as a restart of the controller would. */
-  restartBrokenStreams(): void {
-    for (const [key, { entries, proxy }] of this.#streams) {
-      if (proxy.symmetricDifference(new Set(entries.values())).size === 0) continue;
-      this.#streams.set(key, { entries: new Map(), proxy: new Set() });
-      this.#publish(key, [], this.#withExistingPods(this.#entriesOf(key)));
-    }
-  }
-
   /**
    * Updates the controller's endpoints, and sends the changes to the proxy. The controller identifies an endpoint by its id, but the proxy
    * by its address and port. So if two ids have the same address and port, removing one id removes the backend from the proxy.
