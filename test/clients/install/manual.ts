@@ -10,11 +10,16 @@ export function readManual(page: string, section?: string): string {
   return section === undefined ? text : sectionAsPage(text, section);
 }
 
-/** Returns the commands of the manual that install east and west with plain manifests, join them, and export a service. */
-export function plainInstallation(): string {
-  const page = readManual("topics/manifests");
+/** Returns the commands of a page `topics/manifests` that install east and west, and join them. */
+export function plainSteps(page: string): string {
   const steps = (page.match(/^## \d\. .*/gm) ?? []).map((heading) => commandsOf(page, heading));
   const forEast = steps.slice(0, -1).join("");
-  const forWest = forEast.replace("CLUSTER=east", "CLUSTER=west");
-  return [forEast, forWest, steps.at(-1), commandsOf(readManual("guide/services"), "## An example")].join("");
+  return [forEast, forEast.replace("CLUSTER=east", "CLUSTER=west"), steps.at(-1)].join("");
+}
+
+/** Returns the commands of the manual that install east and west with plain manifests, join them, and export a service. */
+export function plainInstallation(): string {
+  return (
+    plainSteps(readManual("topics/manifests")) + commandsOf(readManual("guide/services"), "## An example")
+  );
 }

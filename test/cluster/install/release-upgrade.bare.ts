@@ -1,14 +1,9 @@
 import assert from "node:assert/strict";
-import { mkdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { runTool } from "../../../deploy/release/project.ts";
 import { REGISTRY } from "../../clients/release/local-release.ts";
-import { RELEASES } from "../../released/released.ts";
-import { readFacts } from "../harness/facts.ts";
-import { addImage, configOf } from "../harness/images.ts";
-import { cached } from "../programs/cache.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { expectReleasedPods, openShellWithRelease, releaseCommands } from "./local-release.ts";
+import { addReleasedImage, RELEASED_IMAGE } from "./released-image.ts";
 import {
   expectHistoryKept,
   expectPropagation,
@@ -18,9 +13,6 @@ import {
 } from "./upgrade-checks.ts";
 import { exportAndReachOrders, startShop } from "./user.ts";
 
-const PREVIOUS = RELEASES[12];
-const PREVIOUS_IMAGE = "causeway:0.12.0";
-
 const clusters = openClusters().clusters.slice(0, 2);
 const [east, west] = [clusters[0]!, clusters[1]!];
 const shell = await openShellWithRelease();
@@ -29,25 +21,10 @@ const UPGRADES = [
   [west, releaseCommands("Upgrade to a release with Helm")],
 ] as const;
 
-/** Returns a folder with a checkout of the previous release in `source/`, and the files that its Dockerfile builds in `image/`. */
-function buildPrevious(): Promise<string> {
-  return cached(`checkout-and-image-${PREVIOUS}`, async (folder) => {
-    mkdirSync(`${folder}/source`);
-    await runTool("git", ["archive", `--output=${folder}/source.tar`, PREVIOUS]);
-    const build = `tar -xf ../source.tar
-      npm ci --ignore-scripts --prefer-offline --no-audit
-      node_modules/node-linux-${process.arch}/bin/node deploy/release/root-files.ts ../image`;
-    await runTool("sh", ["-ec", build], `${folder}/source`);
-  });
-}
-
 /** Installs the previous release with its own command in east, and with its own charts in west. */
 async function installPrevious(): Promise<void> {
-  const folder = await buildPrevious();
-  const dockerfile = readFileSync(`${folder}/source/deploy/Dockerfile`, "utf8");
-  addImage(readFacts().images, PREVIOUS_IMAGE, { ...configOf(dockerfile), Layers: [`${folder}/image`] });
-  await shell.run(`cd ${folder}/source
-    src/cli/causeway install --context east --image ${REGISTRY}/${PREVIOUS_IMAGE}
+  await shell.run(`cd ${await addReleasedImage()}
+    src/cli/causeway install --context east --image ${REGISTRY}/${RELEASED_IMAGE}
     helm --kube-context west -n causeway-system upgrade --install causeway-crds deploy/charts/causeway-crds --create-namespace --wait
     helm --kube-context west -n causeway-system upgrade --install causeway deploy/charts/causeway --wait \\
       --set clusterId=west --set image.repository=${REGISTRY}/causeway
