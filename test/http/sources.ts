@@ -19,7 +19,11 @@ export function sources(overrides: Partial<HttpSources> = {}): HttpSources {
     history: () => undefined,
     trace: () => undefined,
     whyNotImported: (service) => `No cluster exports a service ${service}`,
-    known: () => ({ cluster: new Set(["west", "east"]), region: new Set(["us"]), zone: new Set(["eu-a"]) }),
+    known: () => ({
+      cluster: new Set(["west", "east"]),
+      region: new Set(["us"]),
+      zone: new Set(["eu-a", "*/eu-a"]),
+    }),
     whatIf: async () => ({
       services: 2,
       nothing: [],

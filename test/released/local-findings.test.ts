@@ -27,7 +27,7 @@ for (const release of RELEASES_WITH_LOCAL_FINDINGS)
       ),
     );
     const warnings = listOwnPodProblems(scene).filter(({ code }) => code === "EndpointsSilent");
-    assert.deepEqual(warnings.map(({ message }) => /10\.1\.\d\.\d/.exec(message)?.[0]).sort(), [
+    assert.deepEqual(warnings.map(({ message }) => /10\.1\.\d\.\d/.exec(message)?.[0] ?? "").sort(), [
       "10.1.5.1",
       "10.1.5.2",
     ]);

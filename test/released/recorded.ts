@@ -27,7 +27,7 @@ function fileOf(release: string, name: string): URL {
   return new URL(`${release}/${name}.json.gz`, import.meta.url);
 }
 
-export function readRecorded<Content>(release: Release, name: string): Content {
+export function readRecorded<Content>(release: Release, name: string): Readonly<Content> {
   return JSON.parse(gunzipSync(readFileSync(fileOf(release, name))).toString()) as Content;
 }
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { metricFindings } from "../../../src/cli/check/in-cluster.ts";
 import { VERSION } from "../../../src/daemon/version.ts";
+import { OLDEST_SUPPORTED } from "../../../src/model/supported-versions.ts";
 import { facts, member, NOW_MS } from "../../http/facts.ts";
 import { crd, EXPORTS, IMPORTS, MEMBERS, olderMemberCrd, POLICIES } from "../../kubernetes/world.ts";
 import { CART } from "../../resolve/builders.ts";
@@ -271,6 +272,6 @@ test("check names a CRD that is older than the daemon, and the command that upda
   };
   await check({ ...older, metadata }, 1, /repair: +helm .* upgrade causeway-crds CHART/);
   await check(crd(MEMBERS), 0, /✓ the CRDs are installed/);
-  version = "0.5.0";
+  version = OLDEST_SUPPORTED;
   await check(older, 0, /✓ the CRDs are installed/);
 });

@@ -19,6 +19,7 @@ function writesTo(cluster: FakeCluster): readonly string[] {
 
 for (const command of [
   "status",
+  "check --only=daemon",
   "peers",
   "services",
   "explain shop/cart",

@@ -31,6 +31,7 @@ const NO_CHANGE = {
   promote: "shop/cart",
   hasReadyEndpoint: true,
   keepingOwnPods: [],
+  cutOff: [],
 };
 
 export type StatusChanges = (healthy: StatusFacts) => Partial<StatusFacts>;
