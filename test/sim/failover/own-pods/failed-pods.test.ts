@@ -35,6 +35,23 @@ test("clients leave a pod that refuses after it has been silent for a minute", a
   await expectLeft(scene, "10.1.3.1");
 });
 
+test("pods that all refuse are found again soon after a restart and an outage of the daemon's node", async () => {
+  const cart = podsOn(1, 4, 5);
+  await using scene = await startScene({ cart });
+  const endRefusals = scene.network.fail(among(cart), "refused");
+  await expectLeft(scene, "10.1.4.1");
+  const problems = await scene.listProblems();
+  await scene.restart();
+  await scene.run(1_000);
+  endRefusals();
+  const reconnect = scene.network.fail(isLocal);
+  await scene.run(12_000);
+  reconnect();
+  scene.network.fail(among(cart), "refused");
+  await scene.run(ENDPOINT_MS);
+  assert.deepEqual([scene.reached(), await scene.listProblems()], [["10.2.1.1", "10.2.2.1"], problems]);
+});
+
 test("status warns of a service's only pod on a broken node, also after new pods have started elsewhere", async () => {
   await using scene = await startScene({ cart: podsOn(1, 3), web: podsOn(2, 1, 2) });
   scene.network.fail(onNodes(3));
