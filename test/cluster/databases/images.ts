@@ -1,0 +1,72 @@
+/**
+ * Images that take the place of official ones, such as mongo, on the nodes. They have the real programs at the paths of the official images,
+ * and the command `client`, which members.ts describes.
+ */
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { run } from "../commands.ts";
+import { addImage } from "../harness/images.ts";
+import { findPackages } from "../harness/real-nodes/machine.ts";
+import { copyWithLibraries } from "../harness/real-nodes/system-images.ts";
+import { log } from "../log.ts";
+import { cached } from "../programs/cache.ts";
+import { installFromConda } from "../programs/conda.ts";
+
+const SOURCES = join(import.meta.dirname, "programs");
+const SLOW = { timeoutMs: 900_000 };
+const TOOLS = ["bash", "cat", "dd", "dig", "grep", "install", "sh", "timeout", "tr"];
+
+const MONGODB_VERSION = "8.0.23";
+const MONGOSH_VERSION = "2.12.0";
+
+/** @param folder the folder with the images of the nodes */
+export async function addMongoImage(folder: string): Promise<void> {
+  const mongod = join(await installFromConda("mongodb", MONGODB_VERSION), "mongod");
+  const layer = await writeLayer(
+    join(folder, "mongo"),
+    {
+      "/bin/mongod": mongod,
+      "/bin/mongosh": "node --no-warnings /opt/node_modules/mongosh/bin/mongosh.js",
+      "/bin/client": "node --no-warnings /opt/client.mts",
+    },
+    [
+      [mongod, mongod], // It finds its libraries by its own path.
+      [process.execPath, "/bin/node"],
+    ],
+  );
+  cpSync(join(SOURCES, "mongodb-client-process.ts"), join(layer, "opt/client.mts"));
+  writeFileSync(join(layer, "etc/passwd"), "mongodb:x:999:999::/data/db:/bin/sh\n");
+  writeFileSync(join(layer, "etc/mongosh.conf"), 'mongosh: {forceDisableTelemetry: true, updateURL: ""}\n');
+  const Layers = [layer, await installMongosh()];
+  addImage(folder, "mongo", { Layers, User: "0:0", Env: ["PATH=/bin", "HOME=/data/db"], Entrypoint: [] });
+}
+
+/** The shell depends on the driver for Node.js. */
+function installMongosh(): Promise<string> {
+  return cached(`mongosh-${MONGOSH_VERSION}`, async (into) => {
+    log("Installing mongosh from npm. This is done once.");
+    const flags = ["--ignore-scripts", "--no-audit", "--no-fund", `--prefix=${into}/opt`];
+    await run("npm", ["install", ...flags, `mongosh@${MONGOSH_VERSION}`], SLOW);
+  });
+}
+
+/**
+ * Writes a layer with this machine's shell and tools.
+ * @param scripts the command that each script runs, by its path in the image
+ * @param programs more programs of this machine, each with its path in the image
+ */
+async function writeLayer(
+  layer: string,
+  scripts: Readonly<Record<string, string>>,
+  programs: readonly (readonly [string, string])[] = [],
+): Promise<string> {
+  const files = [...TOOLS.map((name) => [`/usr/bin/${name}`, `/bin/${name}`] as const), ...programs];
+  await copyWithLibraries(layer, files, await findPackages());
+  mkdirSync(join(layer, "etc"), { recursive: true });
+  writeFileSync(join(layer, "etc/hosts"), "127.0.0.1 localhost\n"); // The stand-in for the kubelet writes none.
+  for (const [path, command] of Object.entries(scripts)) {
+    mkdirSync(dirname(join(layer, path)), { recursive: true });
+    writeFileSync(join(layer, path), `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 });
+  }
+  return layer;
+}
