@@ -1,13 +1,14 @@
 /**
- * Images that take the place of official ones, such as mongo, on the nodes. They have the real programs at the paths of the official images,
+ * Images that take the place of apache/kafka and mongo on the nodes. They have the real programs at the paths of the official images,
  * and the command `client`, which members.ts describes.
  */
-import { cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { hash } from "node:crypto";
+import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { run } from "../commands.ts";
 import { addImage } from "../harness/images.ts";
 import { findPackages } from "../harness/real-nodes/machine.ts";
-import { copyWithLibraries } from "../harness/real-nodes/system-images.ts";
+import { copyLibraries, copyWithLibraries } from "../harness/real-nodes/system-images.ts";
 import { log } from "../log.ts";
 import { cached } from "../programs/cache.ts";
 import { installFromConda } from "../programs/conda.ts";
@@ -18,6 +19,57 @@ const TOOLS = ["bash", "cat", "dd", "dig", "grep", "install", "sh", "timeout", "
 
 const MONGODB_VERSION = "8.0.23";
 const MONGOSH_VERSION = "2.12.0";
+
+const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
+const JAVA_MODULES = "java.se,jdk.management,jdk.unsupported";
+/** These options save CPU time and memory, because all clusters share one machine. */
+const JAVA =
+  "/opt/java/bin/java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx384m -cp '/opt/kafka/libs/*:/opt/client'";
+const JAVA_TOOL = `${JAVA} -Dorg.slf4j.simpleLogger.defaultLogLevel=error`;
+
+/** @param folder the folder with the images of the nodes */
+export async function addKafkaImage(folder: string): Promise<void> {
+  const programs = await installKafka();
+  const layer = await writeLayer(join(folder, "kafka"), {
+    // Maven Central lacks Kafka's scripts, which start these classes.
+    "/opt/kafka/bin/kafka-server-start.sh": `${JAVA} $KAFKA_OPTS kafka.Kafka`,
+    "/opt/kafka/bin/kafka-storage.sh": `${JAVA_TOOL} kafka.tools.StorageTool`,
+    "/opt/kafka/bin/kafka-topics.sh": `${JAVA_TOOL} org.apache.kafka.tools.TopicCommand`,
+    "/bin/client": `${JAVA_TOOL} KafkaClient`,
+  });
+  await copyLibraries(
+    layer,
+    globSync(`${programs}/opt/java/lib/{server/libjvm,libzip}.so`),
+    await findPackages(),
+  );
+  addImage(folder, "kafka", {
+    Layers: [layer, programs],
+    User: "1000:1000",
+    Env: ["PATH=/bin"],
+    Entrypoint: [],
+  });
+}
+
+function installKafka(): Promise<string> {
+  const [pom, client] = [join(SOURCES, "pom.xml"), join(SOURCES, "KafkaClient.java")];
+  const key = hash("sha256", [pom, client].map((file) => readFileSync(file, "utf8")).join() + JAVA_MODULES);
+  return cached(`kafka-${key.slice(0, 16)}`, async (into) => {
+    log("Installing Kafka from Maven Central. This is done once.");
+    const libraries = `${into}/opt/kafka/libs`;
+    cpSync(pom, `${into}/pom.xml`); // Maven writes beside this file.
+    await run("mvn", ["-B", "-q", COPY_DEPENDENCIES, `-DoutputDirectory=${libraries}`], {
+      ...SLOW,
+      folder: into,
+    });
+    await run(
+      "/usr/bin/javac",
+      ["-proc:none", "-cp", `${libraries}/*`, "-d", `${into}/opt/client`, client],
+      SLOW,
+    );
+    await run("/usr/bin/jlink", ["--add-modules", JAVA_MODULES, "--output", `${into}/opt/java`], SLOW);
+    await run(`${into}/opt/java/bin/java`, ["-Xshare:dump"], SLOW);
+  });
+}
 
 /** @param folder the folder with the images of the nodes */
 export async function addMongoImage(folder: string): Promise<void> {

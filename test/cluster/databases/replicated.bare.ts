@@ -1,5 +1,5 @@
 /**
- * Runs the recipe for MongoDB of deploy/manual/topics/databases.md. It needs `--clusters 3`.
+ * Runs the recipes for MongoDB and Kafka of deploy/manual/topics/databases.md. It needs `--clusters 3`.
  * All databases go through each scene at the same time, with a subtest for each.
  */
 import assert from "node:assert/strict";
@@ -11,7 +11,7 @@ import { installAndJoin } from "../recipes/clusterset.ts";
 import { losePackets, unplug } from "../support/packets.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
 import { statusOf } from "../with/pages.ts";
-import { addMongoImage } from "./images.ts";
+import { addKafkaImage, addMongoImage } from "./images.ts";
 import { clusters, east, Members, north, shell, until, west } from "./members.ts";
 
 const CONTEXTS = `--contexts ${clusters.map(({ id }) => id).join()}`;
@@ -30,7 +30,19 @@ const mongo = new Members({
   },
 });
 
-const DATABASES = [mongo];
+const kafka = new Members({
+  title: "Kafka in three clusters",
+  namespace: "kafka",
+  name: "kafka",
+  portName: "broker",
+  address: /bootstrap\.[\w.]+:9092/,
+  addImage: addKafkaImage,
+  assertInSync(output) {
+    assert.equal(output.match(/Topic: orders\t.*\tIsr: \d+,\d+,\d+\b/g)?.length, 3, output);
+  },
+});
+
+const DATABASES = [mongo, kafka];
 /** A database leaves this set at its first failure, because its later subtests would only wait for their time limits. */
 const working = new Set(DATABASES);
 
@@ -172,6 +184,7 @@ describe("replicated databases", { skip: clusters.length < 3 && "needs --cluster
   });
 
   test("all members crash", IN_PARALLEL, async (t) => {
+    // MongoDB is first, because Kafka's Service `bootstrap` would make the status fail for both.
     for (const each of DATABASES) {
       await subtest(t, each, "status is not 0 in any cluster", async (members) => {
         const { namespace, name } = members.database;
@@ -190,4 +203,14 @@ describe("replicated databases", { skip: clusters.length < 3 && "needs --cluster
     );
     await expectGoodStatus();
   });
+
+  test("a cluster gets a second pod", (t) =>
+    subtest(t, kafka, "it joins as a broker", async (members) => {
+      await members.createVolume(west, 1);
+      await members.kubectl(west, "scale", "--replicas=2");
+      await members.kubectl(west, "rollout status");
+      const server = "kafka-1.west.kafka.kafka.svc.clusterset.local:9092";
+      const create = `/opt/kafka/bin/kafka-topics.sh --bootstrap-server ${server} --create --topic wide --replication-factor 4`;
+      await until("a topic with four replicas", () => members.inClient(east, create));
+    }));
 });
