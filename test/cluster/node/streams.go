@@ -25,10 +25,8 @@ func (p *provider) RunInContainer(
 	if err != nil {
 		return err
 	}
-	command, err := at.execCommand(ctx, argv)
-	if err != nil {
-		return err
-	}
+	command := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	command.Env = environment(&at.spec, at.pod)
 	if streams.TTY() {
 		err = runInTerminal(found.box, command, streams)
 	} else {
