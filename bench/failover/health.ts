@@ -20,7 +20,7 @@ const MEASURED_MS = 60_000;
 const MAX_ZONE_SECONDS = 5;
 /** The same for nodes without a zone label, which each need their own evidence. */
 const MAX_UNLABELLED_SECONDS = 48;
-const REST_ROUNDS = 9;
+const REST_ROUNDS = 41;
 
 function describe({ serviceCount, podCount, nodeCount, isRandom, hasZones = true }: Layout): string {
   return `${serviceCount} services with ${podCount} endpoints on ${nodeCount} nodes${hasZones ? "" : " without zones"}${isRandom ? ", placed at random" : ""}`;
@@ -35,7 +35,7 @@ async function timeAtRest({ world }: LargePeer): Promise<number> {
   return user + system;
 }
 
-/** The two versions take turns, and the best round of each counts, so that other load on the machine favours neither. */
+/** The two versions take turns, and the median of their ratios counts, so that other load on the machine favours neither. */
 async function compareWithRelease(): Promise<void> {
   using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-health-`);
   extractRelease(folder.path, LAST_RELEASE, ["test"]);
@@ -46,13 +46,12 @@ async function compareWithRelease(): Promise<void> {
   const layout = { nodeCount: NODES, podCount: ENDPOINTS, serviceCount: 1_000 };
   using today = new LargePeer(layout);
   using release = new released.LargePeer(layout);
-  let [todayUs, releaseUs] = [Infinity, Infinity];
-  for (let round = 0; round < REST_ROUNDS; round += 1) {
-    todayUs = Math.min(todayUs, await timeAtRest(today));
-    releaseUs = Math.min(releaseUs, await timeAtRest(release));
-  }
+  const ratios: number[] = [];
+  for (let round = 0; round < REST_ROUNDS; round += 1)
+    ratios.push((await timeAtRest(today)) / (await timeAtRest(release)));
+  const median = ratios.sort((a, b) => a - b)[Math.floor(REST_ROUNDS / 2)]!;
   console.log(describe(layout));
-  checkFigure("CPU time at rest, beside the last release", todayUs / releaseUs, " times", { atMost: 1.1 });
+  checkFigure("CPU time at rest, beside the last release", median, " times", { atMost: 1.1 });
 }
 
 /** @returns the CPU time per handshake while nothing fails, in µs */
