@@ -15,9 +15,9 @@ export interface Pod {
 
 /** The pod behind the Services of a shop. Process 1 of a pod is the node program. */
 export const SHOP_POD = withoutTimeWait("exec /proc/1/exe serve");
-/** The same pod, which waits 3 s more before it ends, as with a `preStop` hook. */
+/** The same pod, with the manual's `preStop` hook of 5 s. */
 export const SLOWLY_ENDING = withoutTimeWait(
-  "trap 'sleep 3; kill $server; wait' TERM; /proc/1/exe serve & server=$!; wait",
+  "trap 'sleep 5; kill $server; wait' TERM; /proc/1/exe serve & server=$!; wait",
 );
 /** A pod that answers ten connections per second. */
 export const LIMITED_POD = withoutTimeWait(

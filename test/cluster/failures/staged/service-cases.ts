@@ -91,7 +91,7 @@ export const NETWORK_POLICIES: Group = {
   ],
 };
 
-/** It runs alone, because its pods end 5 s after their deletion, however busy the machine is. */
+/** It runs alone, because its pods end a fixed time after their deletion, however busy the machine is. */
 export const ROLLOUT: Case = {
   name: "a rollout and scaling of a service",
   async run(stage) {
