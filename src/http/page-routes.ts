@@ -2,7 +2,6 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { StatusFacts } from "../problems/facts.ts";
 import { escapeStrings } from "../text/safe-text.ts";
 import { sendError } from "./listener.ts";
-import { readDocumentPage } from "./manual/documents.ts";
 import type { RequestQueue } from "./request-queue.ts";
 
 // The code in page/ is imported on demand, so that the page costs the daemon nothing until it is requested.
@@ -11,9 +10,12 @@ const LOOPBACK_HOST = /^(localhost|127(\.\d{1,3}){3}|\[::1\])(:\d+)?$/i;
 const MAX_SERVICES = 200;
 const MAX_SEARCH_LENGTH = 200;
 
-/** Options of every route of the page. Without the check of the host, any web site could read the page by DNS rebinding. */
+/**
+ * Options of every route of the page. Without the check of the host, any web site could read the page by DNS rebinding.
+ * The port is well known, so other sites may only link to the page: their scripts could otherwise keep the daemons busy.
+ */
 export const PAGE_ROUTE = {
-  async onRequest({ host }: FastifyRequest, reply: FastifyReply): Promise<void> {
+  async onRequest({ host, headers }: FastifyRequest, reply: FastifyReply): Promise<void> {
     reply.headers({ "x-content-type-options": "nosniff", "cache-control": "no-store" });
     if (!LOOPBACK_HOST.test(host))
       await sendError(
@@ -21,6 +23,8 @@ export const PAGE_ROUTE = {
         403,
         "The page is served only as localhost, 127.0.0.1 or [::1]: run kubectl causeway ui",
       );
+    else if (headers["sec-fetch-site"]?.endsWith("-site") && headers["sec-fetch-dest"] !== "document")
+      await sendError(reply, 403, "Other sites may only link to the page");
   },
 };
 
@@ -34,9 +38,10 @@ export function addPageFiles(server: FastifyInstance): void {
     });
   // The page links to the runbooks of this version, so that they open without a clone or access to the internet.
   server.get<{ Params: { "*": string } }>("/docs/*", PAGE_ROUTE, async ({ params }, reply) => {
-    const text = await readDocumentPage(params["*"]);
-    if (text === undefined) return sendError(reply, 404, "The manual has no such page");
-    return reply.type("text/plain; charset=utf-8").send(text);
+    const { renderManualPage } = await import("./page/manual-page.ts");
+    const file = await renderManualPage(params["*"]);
+    if (file === undefined) return sendError(reply, 404, "The manual has no such page");
+    return reply.headers(file.headers).send(file.body);
   });
 }
 

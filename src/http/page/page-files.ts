@@ -22,8 +22,19 @@ export async function readPageFile(name: string, folder = FOLDER): Promise<PageF
   const url = await locate(name, folder);
   if (type === undefined || url === undefined) return undefined;
   const body = await readFile(url, "utf8");
-  const policy = type === "text/html" && { "content-security-policy": securityPolicyOf(body) };
-  return { body, headers: { "content-type": `${type}; charset=utf-8`, ...policy } };
+  return type === "text/html"
+    ? htmlFile(body)
+    : { body, headers: { "content-type": `${type}; charset=utf-8` } };
+}
+
+export function htmlFile(body: string): PageFile {
+  return {
+    body,
+    headers: {
+      "content-type": "text/html; charset=utf-8",
+      "content-security-policy": securityPolicyOf(body),
+    },
+  };
 }
 
 async function locate(name: string, folder: URL): Promise<URL | undefined> {
@@ -32,12 +43,15 @@ async function locate(name: string, folder: URL): Promise<URL | undefined> {
   return (await readdir(folder)).includes(name) ? new URL(name, folder) : undefined;
 }
 
-/** Builds the Content-Security-Policy. The import map is the only inline script, and no script may parse strings as HTML. */
+/**
+ * Builds the Content-Security-Policy. The import map is the only inline script, and no script may parse strings as HTML.
+ * A document without an import map may run no script.
+ */
 function securityPolicyOf(html: string): string {
-  const importMap = /<script type="importmap">(.*?)<\/script>/.exec(html)?.[1] ?? "";
+  const importMap = /<script type="importmap">(.*?)<\/script>/.exec(html)?.[1];
   return [
     "default-src 'none'",
-    `script-src 'self' 'sha256-${hash("sha256", importMap, "base64")}'`,
+    `script-src ${importMap === undefined ? "'none'" : `'self' 'sha256-${hash("sha256", importMap, "base64")}'`}`,
     "style-src 'self'",
     "img-src 'self'",
     "connect-src 'self'",

@@ -53,7 +53,7 @@ export async function expectWorkingDemo(
 }
 
 export async function expectStatusPage(port: number): Promise<void> {
-  for (const path of ["/", "/page/main.js", "/page/preact.js"]) {
+  for (const path of ["/", "/page/main.js", "/page/preact.js", "/docs/deploy/runbooks/README.md"]) {
     const response = await fetch(`http://127.0.0.1:${port}${path}`);
     assert.equal(response.status, 200, `${path}: ${await response.text()}`);
   }
