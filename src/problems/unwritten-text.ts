@@ -24,13 +24,15 @@ export function describeWriteOutage(problems: readonly Problem[]): string | unde
   return `The daemon cannot write to Kubernetes (${outage.code}), so changes of endpoints are not written. ClusterSet IPs and attached Services may lead to outdated endpoints`;
 }
 
-/** Whether the daemon cannot write to Kubernetes at all, or has failed to write the objects of one of these services. */
-export function hasFailedWrites(services: readonly string[], problems: readonly Problem[]): boolean {
-  const names = new Set<string | undefined>(services);
-  return (
-    findWriteOutage(problems) !== undefined ||
-    problems.some(({ code, service }) => FAILED_WRITES.has(code) && names.has(service))
+/** Selects the services whose objects are known to differ from the plan. */
+export function withFailedWrites(
+  services: readonly string[],
+  problems: readonly Problem[],
+): readonly string[] {
+  const failed = new Set<string | undefined>(
+    problems.filter(({ code }) => FAILED_WRITES.has(code)).map(({ service }) => service),
   );
+  return services.filter((service) => failed.has(service));
 }
 
 /** Describes why the objects of an import differ from the plan, and whether that keeps drained pods or a former primary in use. */

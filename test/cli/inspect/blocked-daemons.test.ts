@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { findSeparateGroups } from "../../../src/cli/inspect/separate-groups.ts";
 import { buildOverview } from "../../../src/http/page/overview.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
 import type { NeverConnectedFacts, StatusFacts } from "../../../src/problems/facts.ts";
 import { describeWriteOutage } from "../../../src/problems/unwritten-text.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
@@ -49,7 +50,7 @@ const OUTAGES: Readonly<Record<string, Partial<StatusFacts>>> = {
 };
 
 for (const [code, outage] of Object.entries(OUTAGES))
-  test(`explain, services, status and the page say that endpoints are not written during ${code}`, async () => {
+  test(`explain, services, status and the page say that endpoints are not confirmed during ${code}`, async () => {
     await using _ = await daemonWith(() => outage);
     const explained = await expectCommand("explain shop/cart", 1, /^! east/, /should go to east, west/);
     assert.match(
@@ -57,13 +58,13 @@ for (const [code, outage] of Object.entries(OUTAGES))
       new RegExp(`! The daemon cannot write to Kubernetes.*\\n.*The cause is ${code}.*\\n.*Next, `),
     );
     assert.doesNotMatch(explained, /PROBLEM/);
-    await expectCommand("services --only not-normal", 2, /^shop\/cart .*! warning, not written in east/m);
-    await expectCommand("status --services", 2, /shop\/cart .*\(not written\)/);
+    await expectCommand("services --only not-normal", 2, /^shop\/cart .*! warning, not confirmed in east/m);
+    await expectCommand("status --services", 2, /shop\/cart .*\(not confirmed\)/);
     const { services } = await buildOverview(
       facts({ imports: [{ imported: IMPORTED }], ...outage }),
       FIRST_PAGE,
     );
-    assert.partialDeepStrictEqual(services, [{ level: "warning", state: "Not written" }]);
+    assert.partialDeepStrictEqual(services, [{ level: "warning", state: "Not confirmed" }]);
   });
 
 test("explain keeps its tick while writes are only queued, or the API server has just stopped responding", async () => {
@@ -72,13 +73,24 @@ test("explain keeps its tick while writes are only queued, or the API server has
   await expectCommand("explain shop/cart", 0, /^✓ east/, /goes to east, west/);
 });
 
-test("status says that traffic has moved only if the writes of that service succeed", async () => {
+test("status says for each service whether its move is written, refused or not confirmed", async () => {
   const imported = resolve(STATES, { facts: [silentFor(WEST, 60_000)] });
+  const orders = { ...imported, service: parseServiceName("shop/orders") };
   let state: Partial<StatusFacts> = { imports: [{ imported }] };
   await using _ = await daemonWith(() => state);
   await expectCommand("status", 0, /shop\/cart have moved/);
-  for (state of [{ imports: [{ imported, refusal: "denied" }] }, { ...state, ...OUTAGES.ApiUnavailable }])
-    await expectCommand("status", 2, /shop\/cart should have moved, but writes to Kubernetes fail/);
+  state = { imports: [{ imported, refusal: "denied" }, { imported: orders }] };
+  for (const command of ["status", "status --contexts east,west"])
+    await expectCommand(
+      command,
+      2,
+      /to shop\/cart should have moved, but writes to Kubernetes fail/,
+      /to shop\/orders have moved/,
+    );
+  state = { imports: [{ imported }], ...OUTAGES.ApiUnavailable };
+  const printed = await expectCommand("status", 2, /shop\/cart is not confirmed/);
+  assert.doesNotMatch(printed, /have moved/);
+  await expectCommand("services", 2, /^shop\/cart .*moved, not confirmed in east/m);
 });
 
 test("status --wait waits for the result of the first dial, and status without it only names the member", async () => {

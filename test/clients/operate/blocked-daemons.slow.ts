@@ -104,7 +104,7 @@ test("the reports about traffic say so while a daemon cannot reach its API serve
       "status --services --context west",
       2,
       /ApiUnavailable/,
-      /\(not written\)/,
+      /\(not confirmed\)/,
     );
     assert.doesNotMatch(status, /still answers/);
     const unwritten = /cannot write .*ApiUnavailable/;
@@ -116,13 +116,13 @@ test("the reports about traffic say so while a daemon cannot reach its API serve
       /should go to/,
       /Next, repair the API/,
     );
-    await expectCommand("services --context west", 2, /^shop\/cart .*not written in west/m);
+    await expectCommand("services --context west", 2, /^shop\/cart .*not confirmed in west/m);
     await expectCommand("whatif north --context west", 0, /^! west/, unwritten);
     await expectCommand(`drain north ${CONTEXTS} --dry-run`, 0, unwritten);
     await expectCommand(`undrain north ${CONTEXTS}`, 0, /^! west: north is not drained/m, unwritten);
     await expectCommand(`game-day north ${CONTEXTS} --only drain`, 0, unwritten);
     assert.partialDeepStrictEqual((await readPage(west)).services, [
-      { level: "warning", state: "Not written" },
+      { level: "warning", state: "Not confirmed" },
     ]);
     assert.match(await readRoute(west, "explain/shop/cart", "text/plain"), unwritten);
     await expectCommand("explain shop/cart --context east", 0, /^✓ east/);
