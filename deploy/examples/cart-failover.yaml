@@ -1,4 +1,4 @@
-# In each cluster that is to prefer its local pods: then the nearest others, which stand in reserve. Every field: kubectl explain fop.spec
+# In each cluster that is to prefer its local pods: then the nearest others, which stand in reserve. Every field: kubectl explain failoverpolicies.causeway.dev.spec
 apiVersion: causeway.dev/v1alpha1
 kind: FailoverPolicy
 metadata:

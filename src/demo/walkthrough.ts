@@ -15,7 +15,7 @@ Ready after ${seconds.toFixed(1)} s. The clusters do not know each other yet. In
 
   export KUBECONFIG=${shownPath(kubeconfig)}
   ${CLI_COMMAND} join --contexts ${clusters.map(({ id }) => id).join(",")}
-  kubectl --context east get clustersetmembers
+  kubectl --context east get clustersetmembers.causeway.dev
   ${requestFromNorth(clusters)}
 
 Ctrl-C stops the demo.`;

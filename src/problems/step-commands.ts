@@ -46,20 +46,22 @@ export const LOGS = next(
   "kubectl -n causeway-system logs -l app.kubernetes.io/name=causeway --prefix --tail=100",
 );
 export const DESCRIBE_DNS_SERVICE = next("kubectl -n causeway-system describe service causeway-dns");
-export const DESCRIBE_MEMBER = next("kubectl describe clustersetmember CLUSTER");
+export const DESCRIBE_MEMBER = next("kubectl describe clustersetmembers.causeway.dev CLUSTER");
 export const EDIT_MEMBER: StepCommand = {
-  ...repair("kubectl edit clustersetmember CLUSTER"),
+  ...repair("kubectl edit clustersetmembers.causeway.dev CLUSTER"),
   changes: "member",
 };
-export const REJOIN = repair('kubectl patch csm CLUSTER --type merge -p {"spec":{"leave":null}}');
+export const REJOIN = repair(
+  'kubectl patch clustersetmembers.causeway.dev CLUSTER --type merge -p {"spec":{"leave":null}}',
+);
 export const REVOKE: StepCommand = {
-  ...repair('kubectl patch csm CLUSTER --type merge -p {"spec":{"revoked":true}}'),
+  ...repair('kubectl patch clustersetmembers.causeway.dev CLUSTER --type merge -p {"spec":{"revoked":true}}'),
   changes: "member",
 };
 export const EDIT_SERVICE = repair("kubectl -n NAMESPACE edit service NAME");
-export const EDIT_EXPORT = repair("kubectl -n NAMESPACE edit serviceexport NAME");
-export const DESCRIBE_POLICY = next("kubectl -n NAMESPACE describe failoverpolicy NAME");
-export const EDIT_POLICY = repair("kubectl -n NAMESPACE edit failoverpolicy NAME");
+export const EDIT_EXPORT = repair("kubectl -n NAMESPACE edit serviceexports.multicluster.x-k8s.io NAME");
+export const DESCRIBE_POLICY = next("kubectl -n NAMESPACE describe failoverpolicies.causeway.dev NAME");
+export const EDIT_POLICY = repair("kubectl -n NAMESPACE edit failoverpolicies.causeway.dev NAME");
 export const EDIT_SETTINGS = repair("kubectl -n causeway-system edit configmap causeway");
 export const RAISE_MEMORY = repair(
   "kubectl -n causeway-system set resources deployment/causeway --limits=memory=HIGHER_LIMIT",
@@ -73,7 +75,10 @@ export function grantCommand(grant: MissingGrant): StepCommand {
       ? grant.sufficient
       : [...grant.inEffect, grant.field === "namespaces" ? grant.missing : "RANGE"];
   const patch = JSON.stringify({ spec: { grants: { [grant.field]: value } } });
-  return { ...repair(`kubectl patch csm CLUSTER --type merge -p ${patch}`), changes: "member" };
+  return {
+    ...repair(`kubectl patch clustersetmembers.causeway.dev CLUSTER --type merge -p ${patch}`),
+    changes: "member",
+  };
 }
 
 /** `undrain` needs the context in which the drain is set. */

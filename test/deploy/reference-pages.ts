@@ -18,7 +18,7 @@ export const REFERENCE_PAGES: Readonly<Record<string, () => string>> = {
     crdPage(
       "causeway.dev_clustersetmembers.yaml",
       "metadata: {name: west}\nspec:\n  grants: {namespaces: [shop]}\n  drain: {reason: upgrade}",
-      "See also [Join clusters](../topics/certificates.md#join-clusters) and [Security](security.md). `kubectl explain csm.status` also describes the fields that only the daemon reads.",
+      "See also [Join clusters](../topics/certificates.md#join-clusters) and [Security](security.md). `kubectl explain clustersetmembers.causeway.dev.status` also describes the fields that only the daemon reads.",
     ),
   "metrics.md": metricsPage,
 };

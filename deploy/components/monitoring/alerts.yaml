@@ -155,7 +155,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: At most half of the clusterset is reachable from here
-            description: No changes arrive from the unreachable clusters. Check the network and the certificate of this cluster first; `kubectl get csm` shows when it began.
+            description: No changes arrive from the unreachable clusters. Check the network and the certificate of this cluster first; `kubectl get clustersetmembers.causeway.dev` shows when it began.
             runbook_url: deploy/runbooks/peers/CausewayIsolated.md
         - alert: CausewayPeerSilent
           expr: max by (cluster, peer) (causeway_peer_state{state="unreachable"}) == 1

@@ -1,4 +1,4 @@
-# This policy uses only west and, if west fails, the clusters with a label: kubectl label csm north environment=production
+# This policy uses only west and, if west fails, the clusters with a label: kubectl label clustersetmembers.causeway.dev north environment=production
 apiVersion: causeway.dev/v1alpha1
 kind: FailoverPolicy
 metadata:

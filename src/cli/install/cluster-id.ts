@@ -64,13 +64,15 @@ export function chooseClusterId(
   const steps = [
     ...(found.objects.has("Deployment/causeway") ? [session.suggest(context, "uninstall", "--yes")] : []),
     kubectl("delete", "namespace", namespace, "--ignore-not-found"),
-    ...(found.propertyId === present ? [kubectl("delete", "clusterproperty", CLUSTER_ID_PROPERTY)] : []),
+    ...(found.propertyId === present
+      ? [kubectl("delete", "clusterproperties.about.k8s.io", CLUSTER_ID_PROPERTY)]
+      : []),
   ];
   throw usageError(
     `This cluster has the id "${present}", which cannot change to "${id}" while its keys and settings exist. These commands delete them:`,
     ...steps.map((step) => `  ${step}`),
     `Then repeat this command, and join the clusters again. Unless another cluster also has the id "${present}", remove it from each other cluster:`,
-    `  ${session.suggestKubectl("OTHER", "delete", "csm", present)}`,
+    `  ${session.suggestKubectl("OTHER", "delete", "clustersetmembers.causeway.dev", present)}`,
   );
 }
 

@@ -14,7 +14,16 @@ export function leaveCommand(
   leave: object | null,
 ): string {
   const patch = JSON.stringify({ spec: { leave } });
-  return session.suggestKubectl(context, "patch", "csm", cluster, "--type", "merge", "-p", patch);
+  return session.suggestKubectl(
+    context,
+    "patch",
+    "clustersetmembers.causeway.dev",
+    cluster,
+    "--type",
+    "merge",
+    "-p",
+    patch,
+  );
 }
 
 /** @param own a cluster's own ClusterSetMember @returns no lines unless the cluster is set to leave the clusterset */

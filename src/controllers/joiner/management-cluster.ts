@@ -66,7 +66,7 @@ export class ManagementCluster {
     );
   }
 
-  /** Logs a message, and records it as an Event that `kubectl describe cluster` shows. */
+  /** Logs a message, and records it as an Event that `kubectl describe clusters.cluster.x-k8s.io` shows. */
   async report(
     cluster: Cluster,
     type: "Normal" | "Warning",

@@ -153,7 +153,7 @@ function checkInstance(
     reason: "DuplicateClusterId",
     message:
       `Cluster id "${cluster}" belongs to the cluster whose namespace kube-system has the uid ${other}; here it is ${instanceUid}. ` +
-      `Give this cluster another id. If it replaces the other cluster, run: kubectl delete csm ${cluster}`,
+      `Give this cluster another id. If it replaces the other cluster, run: kubectl delete clustersetmembers.causeway.dev ${cluster}`,
   };
 }
 
@@ -169,7 +169,7 @@ function checkOtherIds({ cluster, informers }: ApiContext, instanceUid: string):
     reason: "ClusterIdChanged",
     message:
       `This cluster is a member as "${other}", but its configured id is "${cluster}". The id of a member cannot change: ` +
-      `restore the old id, or give it up with: kubectl delete csm ${other}`,
+      `restore the old id, or give it up with: kubectl delete clustersetmembers.causeway.dev ${other}`,
   };
 }
 

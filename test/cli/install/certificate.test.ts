@@ -47,7 +47,7 @@ test("certificate --renew waits for the controller, and shows how to refuse the 
     0,
     "… from June to July",
     "Next, if the old key was stolen…",
-    `kubectl --context OTHER patch csm e1 --type merge -p '{"spec":{"certificatesNotBefore":"June"}}'`,
+    `kubectl --context OTHER patch clustersetmembers.causeway.dev e1 --type merge -p '{"spec":{"certificatesNotBefore":"June"}}'`,
   );
   assert.deepEqual(east.waits, ['the certificate controller to fulfil the request "renew" (60 s)']);
 });

@@ -39,7 +39,7 @@ test("install warns of a common context name only if that becomes the id", async
     'This cluster has the id "local", which cannot change to "new"…',
     "… delete namespace …",
     "Then repeat this command…",
-    "kubectl --context OTHER delete csm local",
+    "kubectl --context OTHER delete clustersetmembers.causeway.dev local",
   );
 });
 

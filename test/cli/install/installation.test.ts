@@ -45,7 +45,7 @@ test("install changes nothing while one of its objects is being deleted", async 
     1,
     "✗ Service/causeway-dns is still being deleted…",
     "Next, see its finalizers…",
-    "kubectl --context east -n causeway-system get Service/causeway-dns -o yaml",
+    "kubectl --context east -n causeway-system get services causeway-dns -o yaml",
   );
   assert.deepEqual([east.waits, east.writes], [["the deletion of Service/causeway-dns (300 s)"], []]);
 });

@@ -123,7 +123,7 @@ test("chooseClusterId keeps the id that a cluster has, and lists the steps that 
     [installation({ "ConfigMap/causeway-cluster-id": { data: { clusterId: "old" } } }), [deleteNamespace]],
     [
       installation({}, { propertyId: "old" }),
-      [deleteNamespace, "delete clusterproperty cluster.clusterset.k8s.io"],
+      [deleteNamespace, "delete clusterproperties.about.k8s.io cluster.clusterset.k8s.io"],
     ],
     [installation({ "Deployment/causeway": {} }, { ownMembers }), ["uninstall --yes", deleteNamespace]],
   ] as const) {
@@ -132,7 +132,10 @@ test("chooseClusterId keeps the id that a cluster has, and lists the steps that 
       () => choose(found, "new"),
       (error: Error) => {
         const text = JSON.stringify([error.message, Object.values(error)]).replaceAll(/ --context \w+/g, "");
-        assert.deepEqual(text.match(/(uninstall|delete) (?!them)[^"\\]+/g), [...steps, "delete csm old"]);
+        assert.deepEqual(text.match(/(uninstall|delete) (?!them)[^"\\]+/g), [
+          ...steps,
+          "delete clustersetmembers.causeway.dev old",
+        ]);
         return true;
       },
     );
@@ -201,7 +204,7 @@ test("leftLines gives the command that brings a leaving cluster back", () => {
   assert.equal(textOf({}), "");
   assert.match(
     textOf({ spec: { leave: {} } }),
-    /is leaving.*\n.* patch csm a --type merge -p '\{"spec":\{"leave":null\}\}'$/,
+    /is leaving.*\n.* patch clustersetmembers.causeway.dev a --type merge -p '\{"spec":\{"leave":null\}\}'$/,
   );
   assert.match(textOf({ spec: { leave: {} }, status: { verdict: "left" } }), /has left/);
 });

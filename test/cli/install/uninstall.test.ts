@@ -74,7 +74,7 @@ test("uninstall --crds leaves, stops the daemon, and deletes all but the setting
     ...STEPS,
     "7. Delete the CRDs…",
     ...REMOVED,
-    "kubectl --context OTHER delete csm e1",
+    "kubectl --context OTHER delete clustersetmembers.causeway.dev e1",
   );
   assert.deepEqual(east.waits, [
     "traffic to move away; Ctrl-C undoes this step (120 s)",
@@ -200,7 +200,7 @@ test("uninstall deletes no import while pods run, and says how to keep Causeway"
     "! The daemon did not confirm it…",
     ...STEPS.slice(1, 3),
     "Causeway is partly removed…",
-    "kubectl --context east patch csm e1 …",
+    "kubectl --context east patch clustersetmembers.causeway.dev e1 …",
     "causeway install --image causeway:1 --context east",
     "The daemon's pods have not ended within 60 s…",
   );
@@ -245,7 +245,7 @@ test("uninstall finishes without a daemon, and reports the progress of many dele
     "2. …",
     "3. …",
     ...REMOVED,
-    "… csm CLUSTER_ID",
+    "… clustersetmembers.causeway.dev CLUSTER_ID",
     "Deleted 1000 of 1010",
   );
   assert.equal(east.objects.size, 0);
@@ -274,7 +274,7 @@ test("uninstall changes nothing while the daemon has pods of another Deployment"
     problem,
     "Nothing was changed…",
     "To withdraw this cluster's exports…",
-    `kubectl --context east patch csm e1 … '{"spec":{"leave":{"drainSeconds":60}}}'`,
+    `kubectl --context east patch clustersetmembers.causeway.dev e1 … '{"spec":{"leave":{"drainSeconds":60}}}'`,
   );
   assert.deepEqual(east.writes, []);
   await east.expect("uninstall --dry-run", 0, "…", `! ${problem}. Without --dry-run…`);

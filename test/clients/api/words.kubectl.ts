@@ -54,6 +54,10 @@ test("kubectl explain shows the fields of our kinds", async () => {
   assert.match(custom, /^FIELD: spec <Object>$/m);
   assert.match(custom, /exportedLabels\s+<map\[string\]string>/);
   assert.match(await kubectl.ok("explain csm.status.verdict"), /ENUM:\s+connected\s+relayed/);
+  assert.match(
+    await kubectl.ok("explain clustersetmembers.causeway.dev.status"),
+    /^FIELD: status <Object>$/m,
+  );
   assert.match(await kubectl.fails("explain csm.spec.nonsense"), /field "nonsense" does not exist/);
 });
 

@@ -212,7 +212,9 @@ test("threat: a stolen certificate is refused after certificate --renew and the 
   assert.deepEqual(await readSecret(east.api, "causeway-tls"), stolen);
   east.replacedFiles = stolen;
   const [, patch = ""] =
-    /patch csm east .* -p '(.*)'/.exec(await ok("certificate --context=east --renew")) ?? [];
+    /patch clustersetmembers.causeway.dev east .* -p '(.*)'/.exec(
+      await ok("certificate --context=east --renew"),
+    ) ?? [];
   await west.api.patch(`${MEMBERS}/east`, JSON.parse(patch) as object);
   await westReports("CertificateTooOld");
   east.replacedFiles = {};

@@ -71,7 +71,7 @@ test("join --namespaces names the imports that it removes, asks on a terminal, a
   const output = await ok(`${JOIN} --namespaces=billing`);
   assert.match(output, LOSS);
   await eventually("the name is gone", async () => !(await west.resolves("orders.shop")));
-  await runPrinted(output, /kubectl --context west patch csm east/);
+  await runPrinted(output, /kubectl --context west patch clustersetmembers.causeway.dev east/);
   await untilImported();
 });
 
@@ -105,7 +105,7 @@ test("install and join report a cluster that has left, with a command that bring
   await expectCommand(JOIN, 1, /✗ Cluster "east" has left/);
   await runPrinted(
     await expectCommand(`${INSTALL} --context=east`, 1, /✗ Cluster "east" has left/),
-    /patch csm east/,
+    /patch clustersetmembers.causeway.dev east/,
   );
   await eventually("east is back", async () => (await west.member("east"))?.status?.verdict === "connected");
   await untilImported();
@@ -170,7 +170,7 @@ test("the steps that install prints change a wrong cluster id", async () => {
   const identity = await ok("identity --context=east");
   assert.match(identity, /name: north\n/);
   assert.ok(identity.includes((await readSecret(east.api, "causeway-ca"))["ca.crt"]!.split("\n")[1]!));
-  await runPrinted(steps.replace("OTHER", "west"), /delete csm east/);
+  await runPrinted(steps.replace("OTHER", "west"), /delete clustersetmembers.causeway.dev east/);
   await ok(JOIN);
   await untilImported();
 });

@@ -95,6 +95,6 @@ test("an import whose address another controller removes after each write is a w
   await expectCommand(
     CHECK,
     1,
-    /Contested.*\n +Next, .*\n.*\n +next: .* get serviceimport orders -o yaml --show-managed-fields/,
+    /Contested.*\n +Next, .*\n.*\n +next: .* get serviceimports.multicluster.x-k8s.io orders -o yaml --show-managed-fields/,
   );
 });

@@ -236,7 +236,7 @@ test("status and check name a member that only some clusters have revoked, with 
     `check --only peers ${both}`,
     1,
     named,
-    /repair: +kubectl --context west patch csm north/,
+    /repair: +kubectl --context west patch clustersetmembers.causeway.dev north/,
   );
   const commands = output.match(/^ +kubectl .*/gm) ?? [];
   assert.equal(commands.length, 1, output);

@@ -140,7 +140,7 @@ test("the page's commands separate two teams that were joined by mistake", async
   await expectCommand(`join ${CONTEXTS} --yes`, 0);
   await eventually("north imports from west", importsFromWest);
   const page = readFileSync(`${PROJECT}deploy/manual/topics/star.md`, "utf8");
-  await shell(page.match(/(?<=^\$ )kubectl .* delete clustersetmember .*/gm)!.join("\n"));
+  await shell(page.match(/(?<=^\$ )kubectl .* delete clustersetmembers.causeway.dev .*/gm)!.join("\n"));
   await eventually("north imports nothing from west", () => !importsFromWest());
   for (const team of [north, clusterOf("west")])
     await eventually(`${team.id} is a team again`, async () => (await status(team)).self.isTeam === true);

@@ -31,7 +31,7 @@ follow({
     deploy("openshift-storage/ceph", [east]);
     undo.defer(() => remove("openshift-storage/ceph"));
   },
-  says: /patch csm east .*\n.*patch csm east /,
+  says: /patch clustersetmembers.causeway.dev east .*\n.*patch clustersetmembers.causeway.dev east /,
   async take(_, printed) {
     await repair(printed);
     await expectUsed("openshift-storage/ceph", "east");
@@ -47,7 +47,7 @@ follow({
     for (const namespace of ["archive", "media"]) createNamespace(namespace);
     for (const service of ["archive/tapes", "media/films"]) deploy(undo.adopt(service, remove));
   },
-  says: /patch csm .*patch csm /s,
+  says: /patch clustersetmembers.causeway.dev .*patch clustersetmembers.causeway.dev /s,
   async take() {
     const printed = await expectCommand(
       "explain media/films --context north",
@@ -90,7 +90,11 @@ follow({
     deploy(service, [east]);
   },
   async take(service, printed) {
-    await expectCommand(`explain ${service} --context north`, 2, /patch csm east .*maxServices/);
+    await expectCommand(
+      `explain ${service} --context north`,
+      2,
+      /patch clustersetmembers.causeway.dev east .*maxServices/,
+    );
     await repair(printed);
     await expectUsed(service, "east");
   },

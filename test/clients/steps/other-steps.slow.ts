@@ -190,7 +190,7 @@ follow({
     deploy(service, [east]);
     createPolicy(north, service, ACTIVE_EAST);
   },
-  says: /export the service with ready pods.*\n.*\n +next: .* describe failoverpolicy/,
+  says: /export the service with ready pods.*\n.*\n +next: .* describe failoverpolicies.causeway.dev/,
   take: (service) => deploy(service, [west]),
 });
 
@@ -335,7 +335,7 @@ follow({
   report: `${CHECK} --contexts east,west`,
   stage: () =>
     run(
-      /`(kubectl patch csm north .*?)`/.exec(
+      /`(kubectl patch clustersetmembers.causeway.dev north .*?)`/.exec(
         RUNBOOKS.get("deploy/runbooks/peers/compromised-cluster.md")!,
       )![1]!,
     ),

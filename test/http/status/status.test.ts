@@ -203,6 +203,10 @@ test("buildStatus reports as critical that this cluster leaves or has left, with
     });
     const [problem] = buildStatus(facts({ members: [own] })).problems;
     assert.deepEqual([problem?.severity, problem?.code], ["critical", code]);
-    assert.ok(problem?.message.endsWith(`kubectl patch csm east --type merge -p '{"spec":{"leave":null}}'`));
+    assert.ok(
+      problem?.message.endsWith(
+        `kubectl patch clustersetmembers.causeway.dev east --type merge -p '{"spec":{"leave":null}}'`,
+      ),
+    );
   }
 });

@@ -77,7 +77,7 @@ test("claimEpoch refuses the id of another cluster, with advice", async () => {
   const claim = await world.claim();
   assert.ok(claim.kind === "refused");
   assert.equal(claim.reason, "DuplicateClusterId");
-  assert.match(claim.message, /kubectl delete csm east/);
+  assert.match(claim.message, /kubectl delete clustersetmembers.causeway.dev east/);
   assert.deepEqual(world.api.writes, []);
 });
 
@@ -91,7 +91,7 @@ test("claimEpoch refuses a new id until the old one has left", async () => {
   const claim = await world.claim();
   assert.ok(claim.kind === "refused");
   assert.equal(claim.reason, "ClusterIdChanged");
-  assert.match(claim.message, /"old".*"east".*kubectl delete csm old/);
+  assert.match(claim.message, /"old".*"east".*kubectl delete clustersetmembers.causeway.dev old/);
   world.api.put(MEMBERS, {
     metadata: { name: "old" },
     status: { instanceUid: uidOf(world) as string, verdict: "left" },
