@@ -1,4 +1,4 @@
-import { timeText } from "../runtime/format-time.ts";
+import { durationText, timeText } from "../runtime/format-time.ts";
 import { listText } from "../text/printable.ts";
 import { type Entry, type Level, MAX_AGE_MS, type ReportedEntry } from "./entry.ts";
 import type { HistoryDocument } from "./report.ts";
@@ -44,20 +44,9 @@ export function messageText(entry: ReportedEntry): string {
   return `${message} (after ${lengthText(lastedMs)}${longestMs === undefined ? "" : ` to ${lengthText(longestMs)}`})`;
 }
 
-/** For example `42 s`, `3 min 5 s` or `2 h 10 min`. */
+/** The length of an entry is at least `1s`, because `0s` would suggest that nothing has happened. */
 export function lengthText(ms: number): string {
-  const seconds = Math.max(1, Math.round(ms / 1_000));
-  const parts = [
-    [Math.floor(seconds / 86_400), "d"],
-    [Math.floor(seconds / 3_600) % 24, "h"],
-    [Math.floor(seconds / 60) % 60, "min"],
-    [seconds % 60, "s"],
-  ] as const;
-  const first = parts.findIndex(([count]) => count > 0);
-  return parts
-    .slice(first, first + 2)
-    .flatMap(([count, unit]) => (count > 0 ? `${count} ${unit}` : []))
-    .join(" ");
+  return durationText(Math.max(1_000, ms));
 }
 
 /** Says what the histories lack. */

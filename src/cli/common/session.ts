@@ -2,6 +2,7 @@ import { createInterface } from "node:readline/promises";
 import { CLI_COMMAND } from "../../config/command-names.ts";
 import { messageOf } from "../../model/errors.ts";
 import { namesText } from "../../problems/incident-text.ts";
+import { durationText } from "../../runtime/format-time.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { Kubectl } from "../kubectl.ts";
 import { formatList } from "../options.ts";
@@ -12,7 +13,7 @@ import { findDaemonNamespace } from "./daemon-namespace.ts";
 import type { Health } from "./health.ts";
 import { mergedKubeconfigWarnings } from "./merged-kubeconfigs.ts";
 import type { Line, Printer } from "./printer.ts";
-import { durationText, MARKS, shellCommand } from "./text.ts";
+import { MARKS, shellCommand } from "./text.ts";
 
 export const DEFAULT_STATUS_PORT = 8310;
 

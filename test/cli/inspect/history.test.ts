@@ -32,7 +32,7 @@ async function wholeOutput(...args: readonly string[]): Promise<string> {
 test("history, explain and a healthy status show last night's failover as text, and exit with 0", async () => {
   await using _ = await clusterWith(8);
   const moves =
-    /Z +east +! shop\/cart: Traffic moved .*<b>bold<\/b>\\u001b\[2J\\u000aforged\\u202e\n.*✓ .*\(after 1 min 13 s\)\s*$/;
+    /Z +east +! shop\/cart: Traffic moved .*<b>bold<\/b>\\u001b\[2J\\u000aforged\\u202e\n.*✓ .*\(after 73s\)\s*$/;
   await expectCommand("history", 0, moves);
   const explained = await wholeOutput("explain", "shop/cart");
   for (const pattern of [/Last changes.* history shop\/cart/, moves]) assert.match(explained, pattern);

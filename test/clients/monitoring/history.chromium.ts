@@ -73,7 +73,7 @@ test("the timeline begins with last night's incident, draws a day to scale, and 
   await untilText(
     page,
     ".headlines li",
-    /Cluster west: unreachable from east.*Ended.*after 1 min 12 s.*ended 5 h ago/,
+    /Cluster west: unreachable from east.*Ended.*after 72s.*ended 5h(\d+m)? ago/,
   );
   assert.equal(await page.locator(".headlines :is(.critical, .warning)").count(), 0);
   assert.deepEqual(await extentOf(page, "west", "unreachable"), [17, 77]);
@@ -112,7 +112,7 @@ test("a bar of the timeline shows only those parts of its label that fit whole",
     return shown;
   };
   assert.equal(await shownIn("s2"), "");
-  assert.match(await shownIn("s50"), /^50 s(: failed over)?$/);
-  assert.equal(await shownIn("s300"), "5 min: failed over (clients in east)");
+  assert.match(await shownIn("s50"), /^50s(: failed over)?$/);
+  assert.equal(await shownIn("s300"), "5m: failed over (clients in east)");
   await inspectPage(page, "history-labels");
 });

@@ -28,7 +28,7 @@ describe("the page over the demo", () => {
   test("a healthy clusterset is one sentence, and each service shows where its traffic goes", async () => {
     await untilText(page, "[role=status]", "Healthy: 3 clusters, 3 services, none without endpoints");
     await untilText(page, "#services tr", /shop\/cart.*Normal.*east 50 %.*west 50 %/);
-    await untilText(page, "#clusters tr", /west.*connected.*89 days/);
+    await untilText(page, "#clusters tr", /west.*connected.*89d/);
     await inspectPage(page, "healthy");
   });
 

@@ -61,7 +61,7 @@ test("a failover that a policy holds back ends with the hold, and names it", asy
   await east.pass(20);
   east.setWest({ verdict: "connected" });
   await east.pass(20);
-  assert.match((await east.lines()).at(-1)!, /^✓ .*: the hold of west has ended \(after 25 s\)$/);
+  assert.match((await east.lines()).at(-1)!, /^✓ .*: the hold of west has ended \(after 25s\)$/);
 });
 
 test("a pause that returns traffic is its cause, and nothing has recovered", async () => {
@@ -202,12 +202,12 @@ test("a spill is dated from its beginning, also if the leader is killed before i
     lines[0]!,
     /^! .* from own cluster to own cluster \d+ %, .*: east has 2 of 4 endpoints ready$/,
   );
-  assert.match(lines[1]!, /^✓ .*: east has 4 of 4 endpoints ready \(after 1 min 8 s\)$/);
+  assert.match(lines[1]!, /^✓ .*: east has 4 of 4 endpoints ready \(after 68s\)$/);
 });
 
 for (const [seconds, expected] of [
   [2, /^$/],
-  [42, /^✗ .*clients here use east with term 1; clients in west use all exports\n✓ .*\(after 42 s\)$/],
+  [42, /^✗ .*clients here use east with term 1; clients in west use all exports\n✓ .*\(after 42s\)$/],
 ] as const)
   test(`a promotion that spreads in ${seconds} s is ${seconds < 10 ? "no" : "a"} second primary`, async () => {
     await using east = new RecordingCluster();
@@ -276,7 +276,7 @@ test("a planned move just after a restart does not end a failover whose cause la
   );
   east.setWest({ isReady: true });
   await east.pass(60);
-  assert.match((await listMoves()).at(-1)!, /^✓ .* to cluster west: .* \(after 2 min.*\)$/);
+  assert.match((await listMoves()).at(-1)!, /^✓ .* to cluster west: .* \(after 2m.*\)$/);
 });
 
 for (const [quietSeconds, seconds] of [
@@ -295,7 +295,7 @@ for (const [quietSeconds, seconds] of [
     east.setWest({ isExported: true });
     east.problems = [];
     await east.pass(10);
-    assert.equal((await east.lines()).at(-1), `✓ shop/cart: ImportWithdrawn is over (after ${seconds} s)`);
+    assert.equal((await east.lines()).at(-1), `✓ shop/cart: ImportWithdrawn is over (after ${seconds}s)`);
   });
 
 for (const isRestarted of [false, true])
@@ -315,7 +315,7 @@ for (const isRestarted of [false, true])
     ]);
     east.setWest({ isReady: true });
     await east.pass(20);
-    assert.match((await listMoves()).slice(2).join("\n"), /^✓ .* to east, west: .* \(after 2 min.*\)$/);
+    assert.match((await listMoves()).slice(2).join("\n"), /^✓ .* to east, west: .* \(after 2m.*\)$/);
   });
 
 test("a failover names the hold that outlasts its cause", async () => {

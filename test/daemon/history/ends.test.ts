@@ -202,7 +202,7 @@ test("a drain that expires while no daemon runs ends at its own time, and moves 
   await east.pass(40);
   assert.deepEqual(
     (await east.lines()).filter((line) => /drain/.test(line) && !line.includes("Traffic")),
-    ["- west is drained until TIME", "✓ west is no longer drained (after 1 min)"],
+    ["- west is drained until TIME", "✓ west is no longer drained (after 60s)"],
   );
   assert.deepEqual(east.cluster.reached(CART, HTTP.name), ["10.1.0.1", "10.2.0.1"]);
 });

@@ -146,7 +146,7 @@ test("traffic that has no other cluster stays in an unreachable one, and the ent
   }
   assert.deepEqual(await listMoves(east), [
     "! shop/cart: Traffic stays in west as a last resort: west is unreachable",
-    "✓ shop/cart: Traffic stays in west, no longer as a last resort: west is reachable again (after 40 s)",
+    "✓ shop/cart: Traffic stays in west, no longer as a last resort: west is reachable again (after 40s)",
   ]);
 });
 
@@ -289,9 +289,9 @@ test("each service of an entry keeps the beginning of its own failure", async ()
   east.setWest({ verdict: "connected" });
   await east.pass(20);
   const lastOf = async (scope?: string) => (await east.lines({ scope })).at(-1)!;
-  assert.match(await lastOf(ORDERS), /\(after 1 min\)$/);
-  assert.match(await lastOf(CART), /\(after 11 min\)$/);
-  assert.match(await lastOf(), /^✓ shop\/cart, shop\/orders: .*\(after 1 min to 11 min\)$/);
+  assert.match(await lastOf(ORDERS), /\(after 60s\)$/);
+  assert.match(await lastOf(CART), /\(after 11m\)$/);
+  assert.match(await lastOf(), /^✓ shop\/cart, shop\/orders: .*\(after 60s to 11m\)$/);
 });
 
 test("a restart does not repeat the failover of more services than an entry lists", async () => {

@@ -20,8 +20,8 @@ test("the history has a lost peer, the move that it causes, and their ends", asy
   east.setWest({ verdict: "connected" });
   await east.pass(20);
   assert.deepEqual((await east.lines()).slice(2), [
-    "✓ west is reachable again (after 1 min 13 s)",
-    "✓ shop/cart: Traffic moved from east to east, west: west is reachable again (after 1 min 13 s)",
+    "✓ west is reachable again (after 73s)",
+    "✓ shop/cart: Traffic moved from east to east, west: west is reachable again (after 73s)",
   ]);
   assert.deepEqual(await east.lines({ sinceSeconds: 10 }), []);
 });
@@ -62,10 +62,10 @@ test("the history has the real duration of a short pause, and the end of one tha
   assert.deepEqual(await east.lines(), ["- The checks of east are paused (ongoing)"]);
   east.cluster.setMember(EAST, {});
   await east.pass(20);
-  assert.equal((await east.lines())[1], "✓ The checks of east are no longer paused (after 1 s)");
+  assert.equal((await east.lines())[1], "✓ The checks of east are no longer paused (after 1s)");
   east.cluster.setMember(EAST, { pause: { expiresAt: new Date(east.clock.wall() + 60_000).toISOString() } });
   await east.pass(70);
-  assert.match((await east.lines())[3]!, /no longer paused \(after 1 min/);
+  assert.match((await east.lines())[3]!, /no longer paused \(after \d{2,3}s\)/);
 });
 
 test("the history has the beginning and the end of each critical problem, and no other warning", async () => {
@@ -77,7 +77,7 @@ test("the history has the beginning and the end of each critical problem, and no
   await east.pass(10);
   assert.deepEqual(await east.lines(), [
     "✗ DnsSelfCheckFailed: no answer",
-    "✓ DnsSelfCheckFailed is over (after 20 s)",
+    "✓ DnsSelfCheckFailed is over (after 20s)",
   ]);
 });
 
@@ -118,7 +118,7 @@ test("the move of an attached Service has a cause, and its return is no failure"
   );
   assert.match(
     lines[1]!,
-    /^✓ Service shop\/cart: Traffic moved from west \(other clusters\) to own cluster: .*\(after 2\d s\)$/,
+    /^✓ Service shop\/cart: Traffic moved from west \(other clusters\) to own cluster: .*\(after 2\ds\)$/,
   );
 });
 

@@ -28,7 +28,7 @@ function headlinesOf(lostPeers: Readonly<Record<string, readonly string[]>>): re
 
 test("buildTimeline shows the loss of a cluster that was cut off, and both sides of an even split", () => {
   assert.deepEqual(headlinesOf({ east: ["north", "west"], north: ["east"], west: ["east"] }), [
-    "east: unreachable from north, west, 1 min",
+    "east: unreachable from north, west, 60s",
   ]);
   assert.equal(headlinesOf({ east: ["west"], west: ["east"] }).length, 2);
 });
@@ -63,7 +63,7 @@ test("a headline counts the losses of a cluster, adds up their times, and shows 
   const againMs = HOUR_MS + 120_000;
   const history = documentOf([...lossOf("west"), lossOf("west", againMs)[0]!], againMs + 10_000);
   assert.partialDeepStrictEqual(buildTimeline([history], "").headlines, [
-    { fromMs: HOUR_MS, count: 2, length: "1 min 10 s", isLasting: true },
+    { fromMs: HOUR_MS, count: 2, length: "70s", isLasting: true },
   ]);
 });
 
@@ -82,7 +82,7 @@ test("the headlines begin with the services whose clients failed, the longest fi
   const { headlines } = buildTimeline([documentOf(changes, 2 * HOUR_MS)], "");
   assert.deepEqual(
     headlines.slice(0, 3).map(({ lane, count, length }) => `${lane}: ${count}, ${length}`),
-    ["shop/cart: 2, 48 s", "shop/orders: 1, 25 s", "west: 1, 1 min"],
+    ["shop/cart: 2, 48s", "shop/orders: 1, 25s", "west: 1, 60s"],
   );
 });
 

@@ -110,12 +110,24 @@ export function shortenTimes(message) {
   );
 }
 
-/** @param {number} ms */
+const DURATION_UNITS = [
+  { name: "d", seconds: 86_400, nextName: "h", nextSeconds: 3_600 },
+  { name: "h", seconds: 3_600, nextName: "m", nextSeconds: 60 },
+  { name: "m", seconds: 60, nextName: "s", nextSeconds: 1 },
+];
+
+/**
+ * A copy of the function in `runtime/format-time.ts`.
+ * @param {number} ms
+ */
 export function durationText(ms) {
+  if (Number.isNaN(ms)) return "-";
   const seconds = Math.max(0, Math.round(ms / 1_000));
-  if (seconds < 120) return `${seconds} s`;
-  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`;
-  return seconds < 172_800 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} days`;
+  const unit = DURATION_UNITS.find((each) => seconds >= 2 * each.seconds);
+  if (unit === undefined) return `${seconds}s`;
+  const count = Math.floor(seconds / unit.seconds);
+  const rest = Math.floor((seconds % unit.seconds) / unit.nextSeconds);
+  return `${count}${unit.name}${count < 10 && rest > 0 ? `${rest}${unit.nextName}` : ""}`;
 }
 
 /**
