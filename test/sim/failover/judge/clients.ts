@@ -310,7 +310,7 @@ export function lookUpPod(
   return lookUp(outputs, "clusterset", `${label}.${cluster}.${shortName(truth)}.svc.clusterset.local`);
 }
 
-function lookUp({ ask }: Outputs, zone: "clusterset" | "outside", name: string): readonly string[] {
+export function lookUp({ ask }: Outputs, zone: "clusterset" | "outside", name: string): readonly string[] {
   return (["A", "AAAA"] as const).flatMap((type) => addressesIn(ask(zone, query(name, type))));
 }
 
