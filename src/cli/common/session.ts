@@ -137,14 +137,18 @@ export class Session implements AsyncDisposable {
   async queryAll<T extends object>(
     query: (daemon: DaemonClient) => Promise<T>,
     healthOfError: (error: unknown) => NoAnswer["health"] = () => "unknown",
+    contexts?: readonly string[],
   ): Promise<readonly Answer<T>[]> {
-    const answers = await this.mapContexts(async (context): Promise<Answer<T>> => {
-      try {
-        return { context, ...(await query(await this.daemon(context))) };
-      } catch (error) {
-        return { context, health: healthOfError(error), error: oneLine(error) };
-      }
-    });
+    const answers = await mapClusters(
+      contexts ?? (await this.contexts()),
+      async (context): Promise<Answer<T>> => {
+        try {
+          return { context, ...(await query(await this.daemon(context))) };
+        } catch (error) {
+          return { context, health: healthOfError(error), error: oneLine(error) };
+        }
+      },
+    );
     this.signal.throwIfAborted();
     return answers;
   }

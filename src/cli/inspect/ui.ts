@@ -6,7 +6,8 @@ import type { Upstream } from "../../http/ui/views.ts";
 import { type Command, defineCommand } from "../common/command.ts";
 import { findSecondPrimaries } from "../common/disagreements.ts";
 import { parsePort } from "../common/flags.ts";
-import { oneLine } from "../common/session.ts";
+import { oneLine, type Session } from "../common/session.ts";
+import { allForecastLines, readForecasts } from "./forecast.ts";
 
 const HELP = `Serves a read-only status page of one or more clusters on 127.0.0.1, until Ctrl-C. Then the exit status is 0.
 
@@ -27,6 +28,7 @@ export const command: Command = defineCommand({
         context,
         flags: flagsFor(context),
         flagsFor,
+        forecastFor: (contexts, without) => readForecastText(session, contexts, without),
         get: async (path, accept) => (await session.daemon(context)).get(path, { headers: { accept } }),
       }),
     );
@@ -46,3 +48,14 @@ export const command: Command = defineCommand({
     return "ok";
   },
 });
+
+/** @throws if no context has a forecast */
+async function readForecastText(
+  session: Session,
+  contexts: readonly string[],
+  without: readonly string[],
+): Promise<string> {
+  const answers = await readForecasts(session, without, { contexts });
+  if (answers.every(({ error }) => error !== undefined)) throw new Error(answers[0]?.error);
+  return allForecastLines(answers, false).join("\n");
+}

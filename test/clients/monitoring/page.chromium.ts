@@ -129,8 +129,8 @@ test("the page lists attached Services, and its forecast includes them", async (
   });
   await using page = await openPage(browser, `${daemon.url}?without=west`);
   await untilText(page, "#services tr", /shop\/cart.*attached to cart.*Normal.*east 100 %.*west in reserve/);
-  await untilText(page, "#what-if", /1 service would have no endpoints.*Service shop\/cart-west/);
-  await untilText(page, "#what-if", "1 of 1 import would not change");
+  await untilText(page, "#what-if", /1 would have no endpoints.*NO ENDPOINTS Service shop\/cart-west/);
+  await untilText(page, "#what-if", /of 1 service and 1 attached Service: .* 1 would not change/);
   await inspectPage(page, "attached");
 });
 

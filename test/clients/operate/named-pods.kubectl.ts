@@ -122,7 +122,7 @@ test("no report calls a database healthy whose members have all crashed, and its
   const page = await openPage(browser, urlOf(west, "/"));
   await untilText(page, "#services tr", /shop\/kafka.*Last resort/);
   await page.getByRole("checkbox", { name: "east" }).press("Space");
-  await untilText(page, "#what-if", /Names shop\/kafka: 1 of 3 named pods .* 0 would be ready/);
+  await untilText(page, "#what-if", /NAMES shop\/kafka: 1 of 3 named pods .* 0 would be ready/);
   await inspectPage(page, "unready-members");
 
   await setReady(north);

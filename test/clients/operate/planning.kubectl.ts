@@ -55,7 +55,7 @@ test("whatif and the page count the clients of all contexts", async () => {
   await untilText(
     page,
     "#what-if",
-    /shop\/cart.*8 pods → 2, 4 times the load on each pod.*clients of 2 clusters/,
+    /clients in 2 clusters.*shop\/cart.*8 pods → 2, 4 times the load on each pod.*No forecast for the clients in north/,
   );
   await inspectPage(page, "load");
 });

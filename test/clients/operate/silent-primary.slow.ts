@@ -77,7 +77,7 @@ test("all reports put the same precaution before a promotion, and none says that
   await untilText(page, '#problems ol[start="3"]', "promote shop/cart --to east --contexts east,north");
   assert.doesNotMatch(await untilText(page, "#banner", "The pods there may still run"), /down/);
   await page.getByRole("checkbox", { name: "north" }).check();
-  await untilText(page, "#what-if", /2 services would have no endpoints.*shop\/db already so/);
+  await untilText(page, "#what-if", /2 services would have no endpoints.*shop\/db: already so/);
   await inspectPage(page, "silent-primary");
 });
 

@@ -46,10 +46,7 @@ test("the only exporter stays the last resort during its drain, also without a d
   assert.match(await forecast(service, drain), /LAST RESORT +shop\/cart: west -> west, but west is draining/);
   assert.match(await forecast(service, { ...drain, change: "removal" }), /NO ENDPOINTS/);
   await service.members("unreachable", service.clock.wall());
-  assert.match(
-    await forecast(service, drain),
-    /1 would have no endpoints \(1 already\), .* 0 more would not change/,
-  );
+  assert.match(await forecast(service, drain), /1 would have no endpoints \(1 already\), .* 0 would move$/m);
   assert.equal(await service.setDrained(WEST), "0 + 2");
 });
 

@@ -1,0 +1,34 @@
+/** @import { Level } from "../headline.ts" */
+import { h } from "preact";
+import { badge, note, numberText, shortenTimes } from "./elements.js";
+
+/** The command shortens a long list, but a daemon sends all lines. */
+const MAX_LINES = 25;
+
+/** @type {Record<string, Level>} */
+const LEVELS = {
+  "✗": "critical",
+  "✓": "ok",
+  "?": "unknown",
+  "NO ENDPOINTS": "critical",
+  moves: "info",
+  fewer: "info",
+};
+
+/**
+ * Shows the text of the command `whatif`, with badges for its marks and labels.
+ * @param {string} text
+ */
+export function forecastLines(text) {
+  const [first = "", ...lines] = shortenTimes(text).replaceAll(" -> ", " → ").trim().split(/\n */);
+  const [, mark, summary = ""] = /^(?:([✗!?✓]) )?(.*)/.exec(first) ?? [];
+  return [
+    h("h3", null, mark ? badge(LEVELS[mark] ?? "warning", summary) : summary),
+    lines.slice(0, MAX_LINES).map((line) => {
+      const [, label, rest] = /^(\S+(?: \S+)?) {2,}(.*)/.exec(line) ?? [];
+      return h("p", null, label ? [badge(LEVELS[label] ?? "warning", label), " ", rest] : line);
+    }),
+    lines.length > MAX_LINES &&
+      note(`and ${numberText(lines.length - MAX_LINES)} more, which the command whatif lists`),
+  ];
+}
