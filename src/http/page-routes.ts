@@ -3,6 +3,7 @@ import type { StatusFacts } from "../problems/facts.ts";
 import { escapeStrings } from "../text/safe-text.ts";
 import { sendError } from "./listener.ts";
 import type { RequestQueue } from "./request-queue.ts";
+import { FILTER_NAMES } from "./status/service-states.ts";
 
 // The code in page/ is imported on demand, so that the page costs the daemon nothing until it is requested.
 
@@ -70,10 +71,21 @@ export function addPageData(
           400,
           `offset and limit must be integers from 0, and limit at most ${MAX_SERVICES}`,
         );
+      const [only, lacking] = [listOf(query.only), listOf(query.lacking)];
+      const filters = FILTER_NAMES.filter((name) => only.includes(name));
+      if (filters.length < new Set(only).size)
+        return sendError(reply, 400, `only must be one of ${FILTER_NAMES.join(", ")}`);
       const { buildOverview } = await import("./page/overview.ts");
       return queue.runFor(request, async () =>
-        escapeStrings(await buildOverview(sources.status(), { search, offset, limit })),
+        escapeStrings(
+          await buildOverview(sources.status(), { only: filters, search, lacking, offset, limit }),
+        ),
       );
     },
   );
+}
+
+/** Reads a query parameter that may be repeated. */
+function listOf(value: unknown): readonly string[] {
+  return [value ?? []].flat().map(String);
 }

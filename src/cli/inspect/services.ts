@@ -1,3 +1,4 @@
+import { FILTER_NAMES, FILTERS, passes, type ServiceRow } from "../../http/status/service-states.ts";
 import { byText } from "../../model/names.ts";
 import { findDuplicateId, type IdentifiedContext } from "../../problems/duplicate-ids.ts";
 import { neverConnectedText } from "../../problems/incident-text.ts";
@@ -14,21 +15,8 @@ import { withReplicaProblems } from "../common/replica-problems.ts";
 import { type Answer, noAnswerLines, type Session } from "../common/session.ts";
 import { countText, MARKS } from "../common/text.ts";
 import { screen } from "../output.ts";
-import {
-  type ClusterServices,
-  isNormal,
-  mergeServices,
-  readServices,
-  type ServiceRow,
-  withProblems,
-} from "./service-rows.ts";
+import { type ClusterServices, mergeServices, readServices, withProblems } from "./service-rows.ts";
 import { serviceTable } from "./service-table.ts";
-
-const FILTERS = {
-  "not-normal": (row: ServiceRow) => !isNormal(row),
-  "no-standby": ({ standby }: ServiceRow) => standby === "none",
-} as const;
-const FILTER_NAMES = Object.keys(FILTERS) as (keyof typeof FILTERS)[];
 
 const HELP = `Shows what is shared where: one row for each service, and one column for each cluster, with its ready pods. One context is
 enough. With several, the table also shows which of them do not import a service.
@@ -52,7 +40,7 @@ export const command: Command = defineCommand({
     const views = answers.filter((each) => each.error === undefined);
     const all = mergeServices(views);
     if (all.length === 0 && namespace !== undefined) await checkNamespace(session, namespace);
-    const services = filters ? all.filter((row) => filters.some((name) => FILTERS[name](row))) : all;
+    const services = all.filter((row) => passes(row, filters));
     const clusters = [...new Set(views.flatMap(({ members }) => members))].sort(byText);
     const health = worstOf(answers.map((each) => each.health));
     const contexts = answers.map((each) =>
@@ -147,7 +135,7 @@ function nextLine(
     return [
       `Next, see the problems: ${session.suggest(contexts, "status", ...(namespace ? ["-n", namespace] : []))}`,
     ];
-  const unusual = services.find((row) => !isNormal(row));
+  const unusual = services.find(FILTERS["not-normal"]);
   if (unusual === undefined) return [];
   // A drain may be set in only some clusters.
   const reporting = answers.find(

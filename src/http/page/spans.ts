@@ -13,7 +13,7 @@ const OUTAGES: ReadonlySet<string> = new Set<ProblemCode>([
   "ImportWithdrawn",
 ]);
 
-/** An entry about more services gets one bar for all of them. */
+/** More services share one lane, if the same has happened to all of them. */
 const MAX_SINGLE_SERVICES = 3;
 
 export interface Period {
@@ -33,6 +33,10 @@ export interface Span extends Period {
   readonly endUnknown?: true | undefined;
   /** The clusters that recorded it. */
   readonly seenIn: readonly string[];
+  /** The names of all lanes that this one replaces. */
+  readonly lanes?: readonly string[];
+  /** Only for the services that a large entry does not list. */
+  readonly unlisted?: Pick<ReportedEntry, "count" | "services" | "namespace">;
 }
 
 /** @returns the oldest first. Equal spans that overlap are joined, because each cluster records its own. */
@@ -92,7 +96,7 @@ function spansOf(
   for (const entry of entries.toReversed()) {
     const { atMs, endMs = atMs, lasting = false, count, kind, level } = entry;
     const keyOf = (service: string | undefined): string => `${topicKey(entry)} ${service}`;
-    for (const { lane, service } of beginsState(entry) || kind === "gap"
+    for (const { lane, service, unlisted } of beginsState(entry) || kind === "gap"
       ? lanesOf(entry, cluster, clusters)
       : []) {
       const ownEndMs = nextMs.get(keyOf(service));
@@ -106,6 +110,7 @@ function spansOf(
         isLasting: lasting && ownEndMs === undefined,
         ...(entry.endUnknown && { endUnknown: true }),
         seenIn: [cluster],
+        ...(unlisted && { unlisted }),
       });
     }
     for (const service of entry.services) nextMs.set(keyOf(service), atMs);
@@ -118,15 +123,43 @@ function lanesOf(
   entry: ReportedEntry,
   recorder: string,
   clusters: ReadonlySet<string>,
-): readonly { readonly lane: string; readonly service?: string }[] {
-  const { count, kind, object, services } = entry;
-  if (count > MAX_SINGLE_SERVICES) return [{ lane: servicesText(entry, "", 1) }];
-  if (count > 0)
-    return services.map((service) => ({
-      lane: servicesText({ ...entry, count: 1, services: [service] }),
-      service,
-    }));
-  return [{ lane: object !== undefined && (kind !== "problem" || clusters.has(object)) ? object : recorder }];
+): readonly (Pick<Span, "lane" | "unlisted"> & { readonly service?: string })[] {
+  const { count, kind, object, services, namespace } = entry;
+  if (count === 0)
+    return [
+      { lane: object !== undefined && (kind !== "problem" || clusters.has(object)) ? object : recorder },
+    ];
+  const listed = services.map((service) => ({
+    lane: servicesText({ ...entry, count: 1, services: [service] }),
+    service,
+  }));
+  if (count === services.length) return listed;
+  const lane = `${(count - services.length).toLocaleString("en")} more${namespace ? ` in ${namespace}` : ""}, not named`;
+  return [...listed, { lane, unlisted: { count, services, namespace } }];
+}
+
+/** Gives one lane to each group of services whose spans are equal, if the group is large. */
+export function shareLanes(spans: readonly Span[]): readonly Span[] {
+  const byLane = Map.groupBy(
+    spans.filter(({ isCluster, unlisted }) => !isCluster && !unlisted),
+    ({ lane }) => lane,
+  );
+  const keyOf = ({ state, fromMs, toMs, isLasting, seenIn }: Span): string =>
+    [state, fromMs, toMs, isLasting, seenIn].join();
+  const groups = Map.groupBy(byLane.keys(), (lane) => byLane.get(lane)!.map(keyOf).join(" "));
+  const shared = new Map(
+    groups
+      .values()
+      .filter((lanes) => lanes.length > MAX_SINGLE_SERVICES)
+      .flatMap((lanes) => lanes.sort().map((lane) => [lane, lanes] as const)),
+  );
+  return spans.flatMap((span) => {
+    const lanes = span.isCluster ? undefined : shared.get(span.lane);
+    if (lanes === undefined) return span;
+    return span.lane === lanes[0]
+      ? { ...span, lane: `${span.lane} and ${lanes.length - 1} more`, lanes }
+      : [];
+  });
 }
 
 function stateOf(entry: ReportedEntry): string {

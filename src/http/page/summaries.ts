@@ -1,7 +1,7 @@
 import { LEVELS } from "../../history/entry.ts";
 import type { Span } from "./spans.ts";
 
-/** All spans of one state in one lane. The period reaches from the start of the first to the end of the last. */
+/** All spans of one state in one lane. The period is that of the ongoing one, or else covers all. */
 export interface Summary extends Span {
   readonly count: number;
   readonly totalMs: number;
@@ -10,7 +10,7 @@ export interface Summary extends Span {
 /**
  * Gaps do not count.
  * @param spans the oldest first
- * @returns the worst level first. Within a level, see {@link rankOf}, and then the longest comes first
+ * @returns the worst level first. Within a level, see {@link rankOf}, and then ongoing and long states come first
  */
 export function summarize(spans: readonly Span[]): readonly Summary[] {
   const byState = Map.groupBy(
@@ -19,7 +19,10 @@ export function summarize(spans: readonly Span[]): readonly Summary[] {
   );
   return Array.from(byState.values(), toSummary).sort(
     (a, b) =>
-      LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) || rankOf(a) - rankOf(b) || b.totalMs - a.totalMs,
+      LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) ||
+      rankOf(a) - rankOf(b) ||
+      Number(b.isLasting) - Number(a.isLasting) ||
+      b.totalMs - a.totalMs,
   );
 }
 
@@ -29,10 +32,12 @@ function rankOf({ level, isCluster }: Span): number {
 }
 
 function toSummary(spans: readonly Span[]): Summary {
+  const last = spans.at(-1)!;
+  const shown = last.isLasting ? [last] : spans;
   return {
-    ...spans.at(-1)!,
-    fromMs: spans[0]!.fromMs,
-    seenIn: [...new Set(spans.flatMap(({ seenIn }) => seenIn))].sort(),
+    ...last,
+    fromMs: shown[0]!.fromMs,
+    seenIn: [...new Set(shown.flatMap(({ seenIn }) => seenIn))].sort(),
     ...(spans.some(({ endUnknown }) => endUnknown) && { endUnknown: true }),
     count: spans.length,
     totalMs: spans.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0),

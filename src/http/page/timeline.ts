@@ -1,10 +1,11 @@
-import { DAY_MS, isFailure, type Level, MAX_AGE_MS } from "../../history/entry.ts";
+import { DAY_MS, isFailure, type Level, MAX_AGE_MS, mayOmit } from "../../history/entry.ts";
 import { lengthText, listNotes, messageText, servicesText, shownLevel } from "../../history/history-text.ts";
 import { type HistoryDocument, reaches } from "../../history/report.ts";
 import { combineHistories, type Row } from "../../history/rows.ts";
+import { namespaceOf, type ServiceName } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
-import { findSpans, labelOf, type Period, type Span } from "./spans.ts";
+import { findSpans, labelOf, type Period, type Span, shareLanes } from "./spans.ts";
 import { type Summary, summarize } from "./summaries.ts";
 
 /** Failures with less time between them are one incident. */
@@ -62,9 +63,8 @@ export function buildTimeline(histories: readonly HistoryDocument[], range: stri
   const rows = combineHistories(histories).filter(
     (row) => row.atMs <= shown.toMs && reaches(row, shown.fromMs),
   );
-  const spans = allSpans
-    .filter(({ fromMs, toMs }) => fromMs <= shown.toMs && toMs >= shown.fromMs)
-    .map((span) => withTexts(span));
+  const inPeriod = allSpans.filter(({ fromMs, toMs }) => fromMs <= shown.toMs && toMs >= shown.fromMs);
+  const spans = shareLanes(inPeriod).map((span) => withTexts(span));
   const summaries = summarize(spans);
   const clusters = toLanes(
     spans,
@@ -87,7 +87,9 @@ export function buildTimeline(histories: readonly HistoryDocument[], range: stri
     incidents: incidents.slice(-MAX.incidents).map(({ fromMs }) => fromMs),
     headlines: chooseHeadlines(summaries),
     lanes: lanes.map((lane) =>
-      recorders.includes(lane.name) ? lane : { ...lane, spans: [...lane.spans, ...unrecorded] },
+      recorders.includes(lane.name)
+        ? lane
+        : { ...lane, spans: [...lane.spans, ...unrecorded, ...findDoubts(lane, spans)] },
     ),
     rows: rows.slice(-MAX.rows).map(showRow),
     notes: [
@@ -108,11 +110,25 @@ function withTexts<T extends Span>(span: T, lengthMs: number = span.toMs - span.
   };
 }
 
-/** Each critical state can be a headline, and otherwise only the worst state of a lane. */
+/** A service must not look normal while a large entry may concern it without listing it. */
+function findDoubts({ name, isCluster, spans: own }: Lane, spans: readonly Span[]): Lane["spans"] {
+  if (isCluster || own[0]?.unlisted) return [];
+  const services = (own[0]?.lanes ?? [name]).map((lane) => lane.replace("Service ", "") as ServiceName);
+  const mayConcern = ({ unlisted }: Span): boolean =>
+    unlisted !== undefined &&
+    services.some(
+      (service) => !unlisted.services.includes(service) && mayOmit(unlisted, namespaceOf(service)),
+    );
+  return spans
+    .filter(mayConcern)
+    .map((span) => withTexts({ ...span, level: "unknown", state: `perhaps ${span.state}` }));
+}
+
+/** Each critical or ongoing state can be a headline, and otherwise only the worst state of a lane. */
 function chooseHeadlines(summaries: readonly Summary[]): Timeline["headlines"] {
   const byLane = Map.groupBy(summaries, ({ lane }) => lane);
   return summaries
-    .filter((each) => each.level === "critical" || each === byLane.get(each.lane)![0])
+    .filter((each) => each.level === "critical" || each.isLasting || each === byLane.get(each.lane)![0])
     .slice(0, MAX.headlines)
     .map((each) => withTexts(each, each.totalMs));
 }

@@ -64,7 +64,9 @@ for (const [code, outage] of Object.entries(OUTAGES))
       facts({ imports: [{ imported: IMPORTED }], ...outage }),
       FIRST_PAGE,
     );
-    assert.partialDeepStrictEqual(services, [{ level: "warning", state: "Not confirmed" }]);
+    assert.partialDeepStrictEqual(services, [
+      { level: "warning", state: "Warning", detail: "Not confirmed" },
+    ]);
   });
 
 test("explain keeps its tick while writes are only queued, or the API server has just stopped responding", async () => {

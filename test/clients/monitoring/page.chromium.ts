@@ -55,7 +55,7 @@ test("the page lists 50 clusters and 10,000 services in parts, the worst first",
   assert.equal(await page.locator("#problems article").count(), 1);
   await untilText(page, "#problems summary", "As a result: No endpoint is known to answer (204)");
   await untilText(page, "#clusters tbody tr:nth-child(2)", /site-07.*unreachable/);
-  assert.equal(await page.locator("#services tbody tr", { hasText: "Last resort" }).count(), 50);
+  assert.equal(await page.locator("#services tbody tr", { hasText: "Failing" }).count(), 50);
   await untilText(page, "#connections tbody tr:nth-child(50)", "site-49");
   await untilText(page, 'nav .warning[data-note="no answer"]', "site-07");
   await untilText(page, 'nav [data-note="clients affected"]:not(.warning)', "east");
@@ -68,6 +68,17 @@ test("the page lists 50 clusters and 10,000 services in parts, the worst first",
   await untilText(page, "#services", "51 to 100 of 10,000");
   await page.getByRole("searchbox").fill("service-9999");
   await untilText(page, "#services tbody tr:only-child", "team-99/service-9999");
+});
+
+test("the pager keeps the focus on the last page, and an offset past the end opens that page", async () => {
+  const large = largeClusterset(60);
+  await using daemon = await serveSources({ status: () => large });
+  await using page = await openPage(browser, daemon.url);
+  await page.getByRole("button", { name: "Next" }).press("Enter");
+  await untilText(page, "#services", "51 to 60 of 60");
+  await untilText(page, 'button[aria-disabled="true"]:focus', "Next");
+  await page.goto(`${daemon.url}?offset=500`);
+  await untilText(page, "#services", "51 to 60 of 60");
 });
 
 test("the page shows markup from other clusters as text, wraps long names, and ignores invalid choices", async () => {

@@ -76,16 +76,8 @@ describe("the page over the demo", () => {
       "#banner",
       /^No daemon answers in west\. Requests from \w+ to shop\/db may fail.*No daemon in west answers/,
     );
-    await untilText(
-      page,
-      "#services tbody tr:first-child",
-      /shop\/db.*Last resort.*west has been unreachable/,
-    );
-    await untilText(
-      page,
-      "#services tr",
-      /shop\/cart.*Fewer clusters.*east 100 %.*west has been unreachable/,
-    );
+    await untilText(page, "#services tbody tr:first-child", /shop\/db.*Failing.*west has been unreachable/);
+    await untilText(page, "#services tr", /shop\/cart.*Moved.*east 100 %.*west has been unreachable/);
     await untilText(page, "#connections tr", /^west.*no answer/);
     await inspectPage(page, "cluster-stopped");
   });

@@ -167,7 +167,7 @@ test("a Service whose import is missing is critical in its own namespace only", 
 
 test("the page shows that an attached Service has failed over", async () => {
   await kubectl.ok(`${IN_SHOP} scale deployment cart --replicas=0`);
-  await eventually(async () => assert.equal((await rowsOf("attached"))[0], "shop/cart: Failed over, "));
+  await eventually(async () => assert.equal((await rowsOf("attached"))[0], "shop/cart: Moved, "));
 });
 
 test("export prints and creates ServiceExports by name, label and namespace", async () => {

@@ -122,7 +122,7 @@ test("the reports about traffic say so while a daemon cannot reach its API serve
     await expectCommand(`undrain north ${CONTEXTS}`, 0, /^! west: north is not drained/m, unwritten);
     await expectCommand(`game-day north ${CONTEXTS} --only drain`, 0, unwritten);
     assert.partialDeepStrictEqual((await readPage(west)).services, [
-      { level: "warning", state: "Not confirmed" },
+      { level: "warning", detail: "Not confirmed" },
     ]);
     assert.match(await readRoute(west, "explain/shop/cart", "text/plain"), unwritten);
     await expectCommand("explain shop/cart --context east", 0, /^✓ east/);

@@ -3,7 +3,7 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import type { ServiceRow } from "../../../src/cli/inspect/service-rows.ts";
+import type { ServiceRow } from "../../../src/http/status/service-states.ts";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { status } from "../../daemon/demo-clusters.ts";
 import { eventually } from "../../support/eventually.ts";

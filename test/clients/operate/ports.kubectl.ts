@@ -110,7 +110,7 @@ test("a port whose pods are all unready is a warning in every report, and only i
   await awaitCommand("explain shop/broker", 1, /! PortUnavailable: /, message, /west has 0 of 1/);
   await expectCommand("status", 1, /PortUnavailable/, message);
   await expectCommand("services", 1, /^shop\/broker .*! warning/m);
-  assert.deepEqual(await pageStates("broker"), ["Partly unavailable"]);
+  assert.deepEqual(await pageStates("broker"), ["Warning"]);
   assert.match(
     await (await get("/metrics")).text(),
     /service_name="broker",state="warning",code="PortUnavailable"/,
@@ -157,7 +157,7 @@ test("an attached Service reports a port whose pods are only in a cluster that i
   );
   setPods(west, "queue", "back", [false]);
   await awaitCommand("explain shop/west-queue", 1, /PortUnavailable: .* port control: west has 0 of 1/);
-  assert.deepEqual(await pageStates("west-queue"), ["Partly unavailable"]);
+  assert.deepEqual(await pageStates("west-queue"), ["Warning"]);
   await expectCommand("explain shop/queue", 0);
   east.api.storage.delete(SERVICES, metadata);
 });

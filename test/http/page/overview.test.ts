@@ -38,7 +38,7 @@ test("buildOverview reports a relayed peer and a drain as healthy, and ignores a
 
 test("buildOverview puts a service without endpoints first, and one without a namespace last", async () => {
   const { headline, services } = await overviewOf({
-    members: [member("north", { verdict: "unreachable" })],
+    members: [member("north", { verdict: "unreachable" }), member("west")],
     imports: [
       { imported: imported("a/elsewhere", { namespaceExists: false }) },
       { imported: imported("b/fine") },
@@ -53,7 +53,7 @@ test("buildOverview puts a service without endpoints first, and one without a na
   });
   assert.deepEqual(
     services.map(({ state }) => state),
-    ["No endpoints", "Normal", "Not used here"],
+    ["No endpoints", "Normal", "Not imported"],
   );
 });
 
@@ -73,7 +73,7 @@ test("buildOverview notices the start and end of a refusal, although the service
 
 test("buildOverview searches all services, but returns only a range of them and examples of their problems", async () => {
   const { matchCount, services, problems } = await overviewOf(largeClusterset(490), {
-    search: "RESORT site-07",
+    search: "FAILING site-07",
     offset: 8,
   });
   assert.deepEqual([matchCount, services.length], [10, 2]);
@@ -126,13 +126,14 @@ test("buildOverview begins with a lost cluster, also if no client is affected", 
 test("buildOverview shows a failover as a warning, and a drain as a planned change, as the history does", async () => {
   const states = [EAST, WEST].map((cluster, at) => makeState(cluster, {}, [makeEndpoint(`10.${at}.0.1`)]));
   const rowWith = async (west: ReturnType<typeof makeFacts>): Promise<string> => {
+    const restrictions = new Map([[WEST, west.restriction]]);
     const cart = resolve(states, { facts: [west], failover: wishes({ rules: {} }) });
-    const { level, state } = (await overviewOf({ imports: [{ imported: cart }] })).services[0]!;
+    const { level, state } = (await overviewOf({ imports: [{ imported: cart }], restrictions })).services[0]!;
     return `${level}: ${state}`;
   };
-  assert.equal(await rowWith(silentFor(WEST, 10_000)), "warning: Fewer clusters");
+  assert.equal(await rowWith(silentFor(WEST, 10_000)), "warning: Degraded");
   const restriction = { kind: "draining", by: "itself", reason: "" } as const;
-  assert.equal(await rowWith(makeFacts(WEST, { restriction })), "info: Moved by a drain");
+  assert.equal(await rowWith(makeFacts(WEST, { restriction })), "info: Degraded");
 });
 
 test("buildOverview offers no command for the information about sidecars", async () => {

@@ -59,11 +59,11 @@ test("buildTimeline shows no cluster as normal while no daemon recorded", () => 
   ]);
 });
 
-test("a headline counts the losses of a cluster, adds up their times, and shows that the last is ongoing", () => {
+test("a headline counts the losses of a cluster, adds up their times, and begins with the ongoing one", () => {
   const againMs = HOUR_MS + 120_000;
   const history = documentOf([...lossOf("west"), lossOf("west", againMs)[0]!], againMs + 10_000);
   assert.partialDeepStrictEqual(buildTimeline([history], "").headlines, [
-    { fromMs: HOUR_MS, count: 2, length: "70s", isLasting: true },
+    { fromMs: againMs, count: 2, length: "70s", isLasting: true },
   ]);
 });
 
@@ -92,4 +92,35 @@ test("a lost cluster has the same level in its headline, its bar and its entry",
     [headlines[0]!.level, lanes[0]!.spans[0]!.level, rows[0]!.level],
     ["warning", "warning", "warning"],
   );
+});
+
+/** shop/db fails and recovers. A minute later, it fails together with other services. */
+function secondOutage(others: readonly string[]): ReturnType<typeof buildTimeline> {
+  const changes = [
+    change("shop/db", HOUR_MS, "critical"),
+    change("shop/db", HOUR_MS + 20_000, "ok"),
+    ...[...others, "shop/db"].map((service) => change(service, HOUR_MS + 80_000, "critical")),
+  ];
+  return buildTimeline([documentOf(changes, HOUR_MS + 90_000)], "");
+}
+
+test("a service that fails again together with many others is ongoing in its own lane", () => {
+  const { headlines } = secondOutage(Array.from({ length: 7 }, (_, at) => `bulk/app-${at}`));
+  assert.deepEqual(
+    headlines.map(({ lane, isLasting, fromMs }) => [lane, isLasting, fromMs]),
+    [
+      ["shop/db", true, HOUR_MS + 80_000],
+      ["bulk/app-0 and 6 more", true, HOUR_MS + 80_000],
+    ],
+  );
+});
+
+test("a service is not shown as normal during an outage whose entry does not list all its services", () => {
+  const { lanes } = secondOutage(Array.from({ length: 60 }, (_, at) => `bulk/app-${at}`));
+  assert.deepEqual(lanes.flatMap(({ name, spans }) => spans.map(({ state }) => `${name}: ${state}`)).sort(), [
+    "11 more, not named: no working endpoint",
+    "bulk/app-0 and 49 more: no working endpoint",
+    "shop/db: no working endpoint",
+    "shop/db: perhaps no working endpoint",
+  ]);
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listEndangered } from "../../../src/cli/inspect/forecast.ts";
-import { attachedState } from "../../../src/http/page/attached-rows.ts";
+import { buildOverview } from "../../../src/http/page/overview.ts";
 import type { Finding } from "../../../src/model/health.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
@@ -14,6 +14,7 @@ import { withListedPods } from "../../../src/resolve/report/listed-pods.ts";
 import type { LostPart } from "../../../src/resolve/report/losses.ts";
 import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
+import { facts } from "../../http/facts.ts";
 import {
   CART,
   EAST,
@@ -96,10 +97,15 @@ test("attachImport reports a listed pod that is silent, but not one that only wa
   assert.doesNotMatch(withFinding({ cause: "silent", isRecovering: true }), /FailedPodsListed/);
 });
 
-test("attachedState does not call the remote pods of all-pods a failover", () => {
+test("the page does not call the remote pods of all-pods a failover", async () => {
   const imported = resolveService(makeInput(EXPORTS));
   const report = reportAttachment(CART, DB.request, imported, attachImport(DB, imported, EAST));
-  assert.equal(attachedState(report, EAST, new Set()), "nearest");
+  const { services } = await buildOverview(facts({ attached: [report] }), {
+    search: "",
+    offset: 0,
+    limit: 1,
+  });
+  assert.partialDeepStrictEqual(services, [{ state: "Normal" }]);
 });
 
 test("withListedPods mentions the name of a drained pod only if it has one", () => {

@@ -114,7 +114,7 @@ function lane({ name, isCluster, spans }, timeline) {
   return h(
     "div",
     { class: isCluster ? "lane of-cluster" : "lane of-service", "data-lane": name },
-    h("span", { title: name }, name),
+    h("span", { title: spans[0]?.lanes?.join(", ") ?? name }, name),
     h(
       "div",
       { class: "track ok" },

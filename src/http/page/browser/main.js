@@ -84,6 +84,7 @@ function viewButton(view, views, isChosen, choose) {
 function ClusterView({ base, view, views, choices, choose }) {
   const { search, offset, why, without, range } = choices;
   const query = new URLSearchParams({ search, offset: String(offset), limit: String(PAGE_SIZE) });
+  for (const name of choices.only) query.append("only", name);
   /** @type {Answer<Overview>} */
   const answer = useRequest(`${base}page/overview?${query}`, { intervalMs: POLL_MS });
   const { value: overview, at } = answer;

@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 
 /**
  * Everything that the user can choose. It is kept in the URL, so that a shared link opens the same view.
- * @typedef {{ context: string, search: string, offset: number, why: string, range: string, without: readonly string[] }} Choices
+ * @typedef {{ context: string, search: string, offset: number, why: string, range: string, without: readonly string[], only: readonly string[] }} Choices
  * @typedef {(changes: Partial<Choices>) => void} Choose
  */
 
@@ -35,5 +35,6 @@ function readUrl() {
     why: query.get("why")?.match(/^[a-z\d][a-z\d-]*\/[a-z\d-]+$/)?.[0] ?? "",
     range: query.get("range")?.match(/^\w{1,15}$/)?.[0] ?? "",
     without: query.getAll("without"),
+    only: query.getAll("only").filter((name) => name === "not-normal" || name === "no-standby"),
   };
 }

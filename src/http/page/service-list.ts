@@ -1,0 +1,196 @@
+/** Adds to the rows of `causeway services` what only the page shows, and searches them. */
+import type { ImportedService } from "../../model/imported-service.ts";
+import { byText, nameOf } from "../../model/names.ts";
+import { kindOf } from "../../model/problems.ts";
+import type { ImportFacts, StatusFacts } from "../../problems/facts.ts";
+import { type Problem, problemOf } from "../../problems/problem.ts";
+import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
+import { type Split, splitText } from "../../resolve/traffic/shares.ts";
+import { listText } from "../../text/printable.ts";
+import { mapInTurns } from "../status/map-in-turns.ts";
+import {
+  type ClusterStates,
+  FILTERS,
+  importRow,
+  invalidExportRow,
+  type ServiceCell,
+  type ServiceRow,
+  STATE_NAMES,
+  STATES,
+  stateOf,
+} from "../status/service-states.ts";
+import { showImport } from "../status/status.ts";
+import type { Level } from "./headline.ts";
+
+/** A row as the browser gets it. */
+export interface ShownRow extends Pick<Split, "shares"> {
+  readonly service: string;
+  readonly address: string;
+  readonly level: Level;
+  readonly state: string;
+  /** The title of the worst problem, or a note that writes are not confirmed. */
+  readonly detail?: string | undefined;
+  /** Replaces `shares` if ports or IP families differ. */
+  readonly sharesText?: string;
+  readonly because: string;
+  /** Whether the service fails with one cluster. */
+  readonly lacksStandby: boolean;
+  /** Absent for an attached Service. */
+  readonly exporters?: readonly ServiceCell[];
+}
+
+export interface ListedService {
+  readonly row: ServiceRow;
+  readonly shown: ShownRow;
+  readonly hasMoved: boolean;
+}
+
+/** A changed service gets a new ImportedService object. The keys cover everything else that a row depends on. */
+let cache = { key: "", rows: new WeakMap<ImportedService, ListedService & { readonly key: string }>() };
+
+/** Lists the imports, the invalid exports and the attached Services. */
+export async function listServices(
+  facts: StatusFacts,
+  problems: readonly Problem[],
+  clusters: ClusterStates,
+): Promise<readonly ListedService[]> {
+  const byObject = Map.groupBy(problems, ({ object }) => object);
+  const problemsOf = (object: string): readonly Problem[] => byObject.get(object) ?? [];
+  const clustersKey = JSON.stringify(clusters);
+  if (cache.key !== clustersKey) cache = { key: clustersKey, rows: new WeakMap() };
+  const { rows } = cache;
+  const imports = await mapInTurns(facts.imports, (fact) => {
+    const own = problemsOf(fact.imported.service);
+    const key = [
+      fact.refusal,
+      fact.isFailedOver,
+      ...own.flatMap((each) => [each.code, each.severity]),
+    ].join();
+    if (rows.get(fact.imported)?.key !== key)
+      rows.set(fact.imported, { key, ...listImport(fact, facts, own, clusters) });
+    return rows.get(fact.imported)!;
+  });
+  const invalid = facts.exports
+    .filter(
+      ({ service, valid }) => !valid && !facts.imports.some((each) => each.imported.service === service),
+    )
+    .map(({ service, message }): ListedService => {
+      const row = invalidExportRow(service, problemsOf(service), clusters);
+      const shown = { ...showRow(row, problemsOf(service)), address: "", shares: [], because: message };
+      return { row, shown, hasMoved: false };
+    });
+  const attached = (facts.attached ?? []).map((report) =>
+    listAttached(report, problemsOf(attachedObject(report.service)), clusters),
+  );
+  return [...imports, ...invalid, ...attached];
+}
+
+function listImport(
+  fact: ImportFacts,
+  facts: StatusFacts,
+  problems: readonly Problem[],
+  clusters: ClusterStates,
+): ListedService {
+  const imported = showImport(fact, facts);
+  const row = importRow(imported, problems, clusters);
+  const traffic = row.notImportedIn ? undefined : imported.traffic;
+  const shown = {
+    ...showRow(row, problems),
+    address: imported.type === "Headless" ? "headless" : imported.ips.join(", "),
+    ...showSplit(traffic ?? { shares: [] }),
+    because: (traffic ? traffic.because : problems[0]?.message) ?? "",
+    exporters: row.exporters,
+  };
+  return { row, shown, hasMoved: imported.hasMoved === true || row.state === "moved" };
+}
+
+function listAttached(
+  report: AttachmentReport,
+  warnings: readonly Problem[],
+  clusters: ClusterStates,
+): ListedService {
+  const { service, keepsOwnPods, mode, shares, reserve } = report;
+  const own = report.problems.map(({ reason, message }) => problemOf(reason, service, message));
+  const problems = [...warnings, ...own];
+  const hasMoved =
+    keepsOwnPods && mode !== "all-pods" && shares.some(({ cluster }) => cluster !== clusters.self);
+  const row = {
+    service,
+    state: stateOf({ problems, shares, hasMoved }, clusters),
+    standby: undefined,
+    exporters: [],
+    ...(clusters.hasWriteOutage && { notWrittenIn: [clusters.self] }),
+  };
+  const shown = {
+    ...showRow(row, problems),
+    // This note tells the Service from an import of the same name.
+    address: report.import === undefined ? "Service" : `Service, attached to ${nameOf(report.import)}`,
+    ...showSplit(report),
+    because: own[0]?.message ?? (reserve.length === 0 ? "" : `${listText(reserve)} in reserve`),
+  };
+  return { row, shown, hasMoved };
+}
+
+/** @param problems the worst first */
+function showRow(
+  row: ServiceRow,
+  problems: readonly Problem[],
+): Pick<ShownRow, "service" | "level" | "state" | "detail" | "lacksStandby"> {
+  const name = STATE_NAMES[row.state];
+  const worst = problems.find(({ severity }) => severity !== "info");
+  const title = worst && row.state !== "noEndpoints" ? kindOf(worst.code).title : undefined;
+  return {
+    service: row.service,
+    level: levelOf(row),
+    state: name[0]!.toUpperCase() + name.slice(1),
+    detail: title ?? (row.notWrittenIn && "Not confirmed"),
+    lacksStandby: FILTERS["no-standby"](row),
+  };
+}
+
+/** A change that only drains explain is planned, as in the history. */
+function levelOf({ state, exporters, notWrittenIn }: ServiceRow): Level {
+  if (state === "noEndpoints" || state === "failing") return "critical";
+  if (state === "normal") return "ok";
+  if (state === "notImported") return "unknown";
+  const marks = new Set(exporters.flatMap((each) => each.marks ?? []));
+  const isPlanned = marks.has("drained") && !marks.has("failed") && !marks.has("old");
+  return isPlanned && state !== "warning" && !notWrittenIn ? "info" : "warning";
+}
+
+function showSplit(split: Split): Pick<ShownRow, "shares" | "sharesText"> {
+  return { shares: split.shares, ...(split.byPort && { sharesText: splitText(split) }) };
+}
+
+/**
+ * Selects the services whose rows show all words of a search. `no` and `not` belong to the next word: `no standby` must not match
+ * `pg-standby` in `north`.
+ * @param lacking the namespaces that other clusters lack
+ */
+export function searchServices(
+  services: readonly ListedService[],
+  search: string,
+  lacking: readonly string[],
+): readonly ListedService[] {
+  const spaced = search.toLowerCase().replaceAll(/\s+/g, " ");
+  const terms = spaced.match(/(?:not? )?\S+/g);
+  if (terms === null) return services;
+  return services.filter(({ row, shown }) => {
+    const isLacking = shown.exporters && lacking.some((namespace) => row.service.startsWith(`${namespace}/`));
+    const cells = row.exporters.flatMap(({ cluster, marks = [] }) => [
+      cluster,
+      ...marks.map((mark) => (mark === "old" ? "last known" : mark)),
+    ]);
+    const text = [row.service, shown.address, shown.state, shown.detail, shown.because, ...cells]
+      .concat(shown.lacksStandby ? "no standby" : [], row.notImportedIn || isLacking ? "not imported" : [])
+      .join("\n")
+      .toLowerCase();
+    return terms.every((term) => text.includes(term));
+  });
+}
+
+export function* worstFirst(services: readonly ListedService[]): Generator<ShownRow> {
+  const byState = Map.groupBy(services, ({ row }) => row.state);
+  for (const state of STATES)
+    yield* (byState.get(state) ?? []).map(({ shown }) => shown).sort((a, b) => byText(a.service, b.service));
+}
