@@ -1,17 +1,20 @@
 import { getSystemErrorMessage } from "node:util";
 
-/** Decodes UTF-8 and UTF-16, with or without a byte order mark, and converts all line ends to LF. */
-export function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder(encodingOf(bytes)).decode(bytes).replace(/\r\n?/g, "\n");
-}
+const BYTE_ORDER_MARKS: ReadonlyMap<string, string> = new Map([
+  ["fffe", "utf-16le"],
+  ["feff", "utf-16be"],
+]);
 
-/** Without a byte order mark, the zero bytes of the first two characters identify UTF-16 (YAML 1.2.2, section 5.2). */
-function encodingOf([first, second, third, fourth]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
-  if (first === 0xff && second === 0xfe) return "utf-16le";
-  if (first === 0xfe && second === 0xff) return "utf-16be";
-  if (first !== 0 && second === 0 && third !== 0 && fourth === 0) return "utf-16le";
-  if (first === 0 && second !== 0 && third === 0 && fourth !== 0) return "utf-16be";
-  return "utf-8";
+/**
+ * Decodes UTF-8, or the UTF-16 that a byte order mark announces, and converts all line ends to LF.
+ * @throws Error for UTF-16 without that mark
+ */
+export function decodeText(bytes: Uint8Array): string {
+  const encoding = BYTE_ORDER_MARKS.get(bytes.subarray(0, 2).toHex()) ?? "utf-8";
+  const text = new TextDecoder(encoding).decode(bytes);
+  if (text.slice(0, 2).includes("\0"))
+    throw new Error("it has zero bytes, like UTF-16 without a byte order mark: save it as UTF-8");
+  return text.replace(/\r\n?/g, "\n");
 }
 
 export function unreadable(what: string, path: string, cause: unknown): string {

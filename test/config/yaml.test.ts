@@ -121,7 +121,6 @@ failover: {default: {tiers: [{type: Regions, regions: [010, 1.10]}]}}
     ["a byte order mark", `\uFEFF${text}`],
     ["UTF-16LE", bytes(`\uFEFF${text}`, "le")],
     ["UTF-16BE", bytes(`\uFEFF${text}`, "be")],
-    ["UTF-16LE without a byte order mark", bytes(text, "le")],
     ["CRLF line ends", text.replaceAll("\n", "\r\n")],
     ["CR line ends", text.replaceAll("\n", "\r")],
     ["no final newline", text.trimEnd()],
@@ -136,6 +135,14 @@ failover: {default: {tiers: [{type: Regions, regions: [010, 1.10]}]}}
       assert.deepEqual([region, dns.zones], ["eu", ["clusterset.local"]]);
     });
   }
+
+  test("is refused with the cause when it has UTF-16 without a byte order mark", () => {
+    for (const order of ["le", "be"] as const)
+      assert.throws(
+        () => read(bytes(text, order)),
+        /daemon\.yaml.* UTF-16 without a byte order mark: save it as UTF-8/,
+      );
+  });
 
   test("merges maps with <<, and prefers explicit keys", () => {
     const { dns } = read(`${BASE}dns: {<<: [&more {ttlSeconds: 7, workers: 2}], ttlSeconds: 9}\n`);

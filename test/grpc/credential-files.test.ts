@@ -61,8 +61,8 @@ function der(pem: string): Buffer {
   return Buffer.from(pem.replace(/-----.*-----/g, ""), "base64");
 }
 
-function utf16(text: string, order: "le" | "be", mark = true): Buffer {
-  const bytes = Buffer.from(`${mark ? "\uFEFF" : ""}${text}`, "utf16le");
+function utf16(text: string, order: "le" | "be"): Buffer {
+  const bytes = Buffer.from(`\uFEFF${text}`, "utf16le");
   return order === "le" ? bytes : bytes.swap16();
 }
 
@@ -191,7 +191,6 @@ const forms: readonly { readonly what: string; readonly save: (pem: string) => s
   { what: "a byte order mark", save: (pem) => `\uFEFF${pem}` },
   { what: "UTF-16LE", save: (pem) => utf16(pem, "le") },
   { what: "UTF-16BE", save: (pem) => utf16(pem, "be") },
-  { what: "UTF-16LE without a byte order mark", save: (pem) => utf16(pem, "le", false) },
   { what: "indented lines", save: (pem) => pem.replace(/^/gm, "    ") },
   { what: "no line end at the end", save: (pem) => pem.trim() },
   {
