@@ -1,10 +1,10 @@
+import { aborted } from "node:util";
 import type { Logger } from "pino";
 import { type Config, configuredClusterId } from "../config/config.ts";
 import type { TlsCredentials } from "../grpc/tls-credentials.ts";
 import { logPlatformVersions } from "../kubernetes/client/platform-versions.ts";
 import { readClusterId } from "../kubernetes/clusterset-member/read-cluster-id.ts";
 import { systemClock } from "../runtime/clock.ts";
-import { untilAborted } from "../runtime/until-aborted.ts";
 import { openSpanSender } from "../tracing/open-span-sender.ts";
 import { findConfigWarnings } from "./check-config.ts";
 import type { ConfigWatch } from "./config-watch.ts";
@@ -52,7 +52,7 @@ export async function runDaemon(
     "daemon starting",
   );
   for (const warning of findConfigWarnings(config)) log.warn({ warning }, "a setting has no effect");
-  void untilAborted(signal).then(() => log.info({ lameduckSeconds }, "daemon stopping"));
+  void aborted(signal, signal).then(() => log.info({ lameduckSeconds }, "daemon stopping"));
   await openAll({ config, log, signal }, configWatch);
   log.info("daemon stopped");
 }
@@ -151,6 +151,6 @@ async function joinClusterset(
   const listProblems = () => listRecordedProblems(started);
   started.history = stack.use(new HistoryRecorder({ ...parts, clock: systemClock, pipeline, listProblems }));
   await sockets.start(stack);
-  await untilAborted(signal);
+  await aborted(signal, signal);
   await sockets.stop();
 }
