@@ -1,6 +1,5 @@
 import { type ParseArgsOptionsConfig, parseArgs } from "node:util";
 import { suggestion } from "../config/suggest.ts";
-import { messageOf } from "../model/errors.ts";
 import { usageError } from "../setup/usage-error.ts";
 import { parseList } from "./options.ts";
 
@@ -46,7 +45,7 @@ export function parseArguments<const Declared extends Options>(
     const multiple = type === "list" || type === "strings" || option.isSingle === true;
     return [name, { ...option, type: multiple ? "string" : type, multiple }] as const;
   });
-  const { values, positionals } = parse(normalize(args, options), Object.fromEntries(config), options);
+  const { values, positionals } = parse(normalize(args, options), Object.fromEntries(config));
   for (const [name, value] of Object.entries(values)) {
     if (options[name]?.type === "list") values[name] = [...parseList(String(value))];
     else if (options[name]?.isSingle) values[name] = singleValue(name, value as readonly string[]);
@@ -65,27 +64,25 @@ function singleValue(name: string, values: readonly string[]): string | undefine
 function parse(
   args: string[],
   config: ParseArgsOptionsConfig,
-  options: Options,
 ): { readonly values: Record<string, unknown>; readonly positionals: readonly string[] } {
-  try {
-    return parseArgs({ args, options: config, allowPositionals: true });
-  } catch (error) {
-    throw usageError(describeParseError(messageOf(error), options));
+  // The strict mode has messages for programmers, so its checks are repeated on the tokens.
+  const parsed = parseArgs({ args, options: config, strict: false, tokens: true });
+  for (const token of parsed.tokens) {
+    if (token.kind !== "option") continue;
+    const { name, rawName: flag, value, inlineValue } = token;
+    if (!Object.hasOwn(config, name)) {
+      // A single letter is not similar to any name.
+      const known = flag.startsWith("--") ? Object.keys(config).map((each) => `--${each}`) : [];
+      throw usageError(`Option ${flag} ${suggestion(flag, known)}`);
+    }
+    if (config[name]!.type === "boolean") continue;
+    if (value === undefined) throw usageError(`Option --${name} needs a value (see --help)`);
+    if (!inlineValue && /^-./s.test(value))
+      throw usageError(
+        `Option --${name} needs a value. Write --${name}=VALUE if it begins with a dash (see --help)`,
+      );
   }
-}
-
-/** Replaces a message of `parseArgs`, which is written for programmers. */
-function describeParseError(message: string, options: Options): string {
-  const [, unknown] = /^Unknown option '(-[^']+)'/.exec(message) ?? [];
-  if (unknown !== undefined) {
-    // A single letter is not similar to any name.
-    const known = unknown.startsWith("--") ? Object.keys(options).map((name) => `--${name}`) : [];
-    return `Option ${unknown} ${suggestion(unknown, known)}`;
-  }
-  const [, flag, cause] =
-    /^Option '(?:-\w, )?(-[\w-]+).*' argument (missing|is ambiguous)/.exec(message) ?? [];
-  if (flag === undefined) return `${message} (see --help)`;
-  return `Option ${flag} needs a value${cause === "missing" ? "" : `. Write ${flag}=VALUE if it begins with a dash`} (see --help)`;
+  return parsed;
 }
 
 /** @param flag for example `--output` or `-o` */
