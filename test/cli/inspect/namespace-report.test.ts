@@ -1,5 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import {
+  MANAGED_BY,
+  MANAGED_BY_LABEL,
+  SLICE_MANAGED_BY,
+  SLICE_MANAGED_BY_LABEL,
+  SOURCE_SERVICE_LABEL,
+} from "../../../src/model/well-known-labels.ts";
+import { causeway } from "../../support/run-command.ts";
 import { expectCommand } from "../common/expect-command.ts";
 import { FORBIDDEN } from "../common/fake-api.ts";
 import { type FakeCluster, fakeCluster } from "../common/fake-cluster.ts";
@@ -73,7 +81,8 @@ test("status -n has the same exit status from the objects as from the daemon", a
 test("explain shows the endpoints of the EndpointSlices if the user may not query the daemon", async () => {
   await using cluster = await asDeveloper();
   const slice = (labels: object, address: string, conditions: object) => ({
-    metadata: { labels },
+    metadata: { name: "derived-1", labels },
+    addressType: "IPv4",
     endpoints: [{ addresses: [address], conditions }],
   });
   const fromWest = { "multicluster.kubernetes.io/source-cluster": "west" };
@@ -111,6 +120,34 @@ test("without the daemon, status and explain name a policy without a target, and
   );
 });
 
+const WRITTEN_LABELS = {
+  [SOURCE_SERVICE_LABEL]: "cart",
+  [MANAGED_BY_LABEL]: MANAGED_BY,
+  [SLICE_MANAGED_BY_LABEL]: SLICE_MANAGED_BY,
+};
+
+test("explain reads the ports of a declared headless import from all slices, of which the first has none", async () => {
+  await using cluster = await asDeveloper();
+  const declared = { metadata: { namespace: "shop", name: "cart" }, spec: { type: "Headless", ports: [] } };
+  cluster.answer("/serviceimports", { items: [declared] });
+  cluster.answer("/services ", { items: [] });
+  const [http, admin] = [
+    { name: "http", port: 80 },
+    { name: "admin", port: 90 },
+  ];
+  const items = [[], [http], [http, admin]].map((ports, at) => ({
+    metadata: { namespace: "shop", name: `cart-${at}`, labels: WRITTEN_LABELS },
+    addressType: "IPv4",
+    ports,
+  }));
+  cluster.answer("/endpointslices", { items });
+  const { stdout } = await causeway("explain", "shop/cart", "-o", "json");
+  assert.deepEqual(JSON.parse(stdout).clusters[0].serviceImports[0].ports, [
+    { ...http, protocol: "TCP" },
+    { ...admin, protocol: "TCP" },
+  ]);
+});
+
 test("explain reads the type, address and ports of a declared import from the daemon's objects", async () => {
   await using cluster = await asDeveloper();
   const declared = { metadata: { namespace: "shop", name: "cart" }, spec: { type: "Headless", ports: [] } };
@@ -119,7 +156,7 @@ test("explain reads the type, address and ports of a declared import from the da
   const metadata = {
     namespace: "shop",
     name: "derived-1",
-    labels: { "multicluster.kubernetes.io/service-name": "cart" },
+    labels: WRITTEN_LABELS,
   };
   cluster.answer("/services ", {
     items: [{ metadata, spec: { clusterIPs: ["10.96.0.9", "fd00::9"], ports: [{ port: 80 }] } }],
