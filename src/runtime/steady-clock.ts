@@ -1,6 +1,6 @@
 import type { Clock } from "./clock.ts";
 
-/** A smaller change of the difference between the two clocks is jitter or drift. */
+/** The wall clock counts as having jumped if it moves this far against the monotonic clock. */
 const MIN_JUMP_MS = 1_000;
 
 export interface SteadyTime {

@@ -94,7 +94,7 @@ function presentId(found: Installation): string {
     text(settings && parseSettings(settings).get("clusterId")) ||
     findObject(found, "ConfigMap", HELM_ID_CONFIG_MAP)?.data?.clusterId ||
     found.propertyId ||
-    // The id may also be a flag or a variable of the pods.
+    // If the id is set by a flag or an environment variable, only the daemon's own ClusterSetMember shows it.
     (isRunning ? (found.ownMembers[0]?.metadata.name ?? "") : "")
   );
 }

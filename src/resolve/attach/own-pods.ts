@@ -29,7 +29,7 @@ export function findOwnPods(
 ): ImportedCluster | undefined {
   const endpoints = attached.ownEndpoints ?? (findOwnExport(attached, imported) && []);
   if (endpoints === undefined) return undefined;
-  // The checks mark endpoints only in the export.
+  // Failures are recorded on the export's endpoints. Copy them to the attached Service's endpoints by address.
   const failed = imported.clusters.find(({ own }) => own)?.endpoints.filter(hasFailure) ?? [];
   const down = new Map(failed.filter(isOnDownNode).map((each) => [each.endpoint.address, each]));
   const failedAt = Map.groupBy(failed, ({ endpoint }) => endpoint.address);
