@@ -4,7 +4,7 @@ import { QUEUE_LIMITS } from "../../../src/kubernetes/reconcile/queue-limits.ts"
 import { derivedKey } from "../../../src/kubernetes/service-import/derived-service.ts";
 import { parseServiceName, type ServiceName } from "../../../src/model/names.ts";
 import { EXPORTS, SLICES } from "../../kubernetes/world.ts";
-import { EAST } from "../../resolve/builders.ts";
+import { EAST, WEST } from "../../resolve/builders.ts";
 import type { SimulatedDaemon } from "../../sim/failover/daemon.ts";
 import { BusyCluster } from "./busy-cluster.ts";
 
@@ -149,4 +149,22 @@ test("an import is not reconciled for each slice that Kubernetes changes for its
   const countRuns = slowDown(cluster, daemon.kubernetes.controllers!.imports.derived, "find");
   await changeAllSlices(cluster, derivedKey(LARGE).slice("shop/".length));
   assert.ok(countRuns() >= 2 && countRuns() <= SLICE_COUNT / 4, `${countRuns()} runs`);
+});
+
+test("a headless import is not reconciled for each change of its own slices", async () => {
+  await using cluster = new BusyCluster();
+  cluster.setPods(WEST, [LARGE], 3, { type: "Headless" });
+  const { imports } = (await cluster.start()).kubernetes.controllers!;
+  await cluster.pass(5_000, 1_000);
+  const countCalls = slowDown(cluster, imports.derived, "viewOf");
+  // A run reads the view for its slices, and again for those of Kubernetes.
+  const countRuns = () => countCalls() / 2;
+  const [slice] = cluster.api.keys(SLICES);
+  for (let at = 0; at < SLICE_COUNT; at += 1) {
+    cluster.api.edit(SLICES, slice!, ({ metadata }) => {
+      Object.assign((metadata as { labels: object }).labels, { revision: `${at}` });
+    });
+    await cluster.clock.advance(0);
+  }
+  assert.ok(countRuns() >= 1 && countRuns() <= SLICE_COUNT / 2, `${countRuns()} runs`);
 });
