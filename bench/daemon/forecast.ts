@@ -15,11 +15,12 @@ import { VERSION_0_13 } from "../support/baseline.ts";
 import { percentile } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
 
-// Compares the CPU time of a forecast with that of 0.13.0. Two clusters export each service with five pods. A third of the services
-// are attached and have local pods, and a policy prefers west for half of them. Both daemons are followers in this process, and take
-// turns. Options: `--services 3000`, and `--rounds 5`, of which the median counts.
+// Compares the CPU time of a forecast with that of 0.13.0. Two clusters export each service with one to nine pods. A third of the
+// services are attached and have five local pods, and a policy prefers west for half of them. Both daemons are followers in this process,
+// and take turns. Options: `--services 3000`, and `--rounds 5`, of which the median counts.
 
 const PODS = 5;
+const MAX_PODS = 9;
 const LOSSES: Readonly<Record<string, Loss>> = {
   "the loss of a cluster": { kind: "cluster", name: WEST },
   "a drain": { kind: "cluster", name: WEST, change: "drain" },
@@ -45,8 +46,10 @@ function attach({ api }: BusyCluster, name: string, at: number): void {
 async function start(cluster: BusyCluster, count: number, folder?: string): Promise<SimulatedDaemon> {
   const services = servicesNamed("s", count);
   for (const [at, service] of services.entries()) {
+    // Equal services share one result. Each size occurs with and without a policy and an attached Service.
+    const pods = 1 + (Math.floor(at / 6) % MAX_PODS);
     for (const exporter of [NORTH, WEST])
-      cluster.setPods(exporter, [service], PODS, { labels: at % 2 === 0 ? [["near", "west"]] : [] });
+      cluster.setPods(exporter, [service], pods, { labels: at % 2 === 0 ? [["near", "west"]] : [] });
     if (at % 3 === 0) attach(cluster, nameOf(service), at / 3);
   }
   cluster.setPolicy("near", {

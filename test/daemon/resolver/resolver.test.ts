@@ -5,6 +5,7 @@ import { parseServiceName, type ServiceName } from "../../../src/model/names.ts"
 import type { PathEvidence } from "../../../src/model/path.ts";
 import { OUTSIDE_ANNOTATION } from "../../../src/model/well-known-labels.ts";
 import { RECONNECT_MS } from "../../../src/resolve/selection/total-outage.ts";
+import { TURN_BUDGET_MS } from "../../../src/runtime/event-loop.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST, wishes } from "../../resolve/builders.ts";
 import { EXPIRE_AFTER_MS, Fixture } from "./resolver-fixture.ts";
 
@@ -149,9 +150,16 @@ describe("Resolver", () => {
     const client = new AbortController();
     const losses = [{ kind: "cluster", name: WEST }] as const;
     assert.equal((await fixture.resolver.forecaster.forecast(losses, client.signal))?.nothing.length, 2_000);
-    const forecast = fixture.resolver.forecaster.forecast(losses, client.signal);
+    let visited = 0;
+    const forecast = fixture.resolver.forecaster.forecast(losses, client.signal, () => {
+      visited += 1;
+      // Use up the first turn.
+      if (visited === 1) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2 * TURN_BUDGET_MS);
+      return [];
+    });
     client.abort();
     assert.equal(await forecast, undefined);
+    assert.equal(visited, 1);
   });
 
   test("reads ClusterIPs and namespaces again when a service is enqueued", async () => {
