@@ -2,7 +2,7 @@ import type { AttachedService } from "../../model/attached-service.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { LostPart } from "../report/losses.ts";
 import { resolveService } from "../resolve.ts";
-import { isSharedAt, routesOf } from "../traffic/routes.ts";
+import { routesOf } from "../traffic/routes.ts";
 import type { Present } from "./assumed-inputs.ts";
 import type { AttachedConsequence, Consequence } from "./consequence.ts";
 import { attachedConsequences, consequenceOf, outcomesOf } from "./loss-forecast.ts";
@@ -60,9 +60,10 @@ function hasCause(consequence: Consequence): boolean {
   return consequence.kind === "lastResort" || "shortage" in consequence;
 }
 
-/** If tiers share the traffic, the addresses decide which pods of the later ones get it. */
+/** If the policy divides the traffic among tiers, the addresses decide which pods of the later ones get it. */
 function dependsOnSample(outcome: Outcome, services: readonly AttachedService[], { self }: Present): boolean {
   return [outcome, ...services.map((each) => attachedOutcomeOf(each, outcome, self))]
     .flatMap(({ first, last, unexpired }) => [first, last, unexpired])
-    .some((imported) => imported !== undefined && routesOf(imported).some(isSharedAt));
+    .flatMap((imported) => (imported === undefined ? [] : routesOf(imported)))
+    .some(({ tiers }) => tiers.filter(({ loadRatio }) => loadRatio > 0).length > 1);
 }

@@ -157,8 +157,6 @@ test("a headless import is not reconciled for each change of its own slices", as
   const { imports } = (await cluster.start()).kubernetes.controllers!;
   await cluster.pass(5_000, 1_000);
   const countCalls = slowDown(cluster, imports.derived, "viewOf");
-  // A run reads the view for its slices, and again for those of Kubernetes.
-  const countRuns = () => countCalls() / 2;
   const [slice] = cluster.api.keys(SLICES);
   for (let at = 0; at < SLICE_COUNT; at += 1) {
     cluster.api.edit(SLICES, slice!, ({ metadata }) => {
@@ -166,5 +164,6 @@ test("a headless import is not reconciled for each change of its own slices", as
     });
     await cluster.clock.advance(0);
   }
-  assert.ok(countRuns() >= 1 && countRuns() <= SLICE_COUNT / 2, `${countRuns()} runs`);
+  // Each run makes several calls.
+  assert.ok(countCalls() >= 2 && countCalls() <= SLICE_COUNT, `${countCalls()} calls`);
 });

@@ -39,7 +39,7 @@ const POLICIES: readonly (Partial<FailoverRules> | undefined)[] = [
   undefined,
   { tiers: WEST_FIRST, mode: "activePassive" },
   { tiers: WEST_FIRST, mode: "activePassive", minReady: 2 },
-  { tiers: WEST_FIRST, mode: "spill" },
+  { tiers: [...WEST_FIRST, { kind: "clusters", clusters: [EAST, NORTH] }], mode: "spill" },
   { tiers: WEST_FIRST, after: "nothing" },
   { tiers: WEST_FIRST, onIsolation: "freeze" },
   { tiers: [], weights: [{ cluster: WEST, weight: 30 }] },
