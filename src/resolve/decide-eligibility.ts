@@ -42,7 +42,9 @@ export function decideEligibility(
 }
 
 function toCandidate({ facts, health, exclusion, ...place }: Evidence, rules: EligibilityRules): Candidate {
-  if (exclusion === undefined) return { ...place, eligibility: eligibilityOf(facts, { ...rules, health }) };
+  const failsProbes = health.probeResult === "unresponsive";
+  if (exclusion === undefined)
+    return { ...place, failsProbes, eligibility: eligibilityOf(facts, { ...rules, health }) };
   return { ...place, eligibility: { ...exclusion, ...(isExpired(facts, rules) && { isExpired: true }) } };
 }
 

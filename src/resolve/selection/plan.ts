@@ -18,6 +18,8 @@ export interface Candidate {
   readonly policyTier: PolicyTier | undefined;
   /** A cluster with weight 0 is used only if no other is left. */
   readonly weight: number;
+  /** Whether all its endpoints fail the probes of the policy. */
+  readonly failsProbes?: boolean;
 }
 
 /**
