@@ -120,7 +120,7 @@ test("no report calls a database healthy whose members have all crashed, and its
 
   await using browser = await startBrowser();
   const page = await openPage(browser, urlOf(west, "/"));
-  await untilText(page, "#services tr", /shop\/kafka.*Last resort/);
+  await untilText(page, "#services tr", /shop\/kafka.*Warning.*last resort/);
   await page.getByRole("checkbox", { name: "east" }).press("Space");
   await untilText(page, "#what-if", /NAMES shop\/kafka: 1 of 3 named pods .* 0 would be ready/);
   await inspectPage(page, "unready-members");
