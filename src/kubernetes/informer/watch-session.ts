@@ -8,7 +8,13 @@ export class WatchSession {
   /** Why this client stopped the watch. Only the first call of {@link stop} sets it. */
   end: End | undefined;
   openedMs: number | undefined;
+  /** The time of the last event, or else of the request. */
+  heardMs: number;
   eventCount = 0;
+
+  constructor(nowMs: number) {
+    this.heardMs = nowMs;
+  }
 
   get signal(): AbortSignal {
     return this.#stopped.signal;
