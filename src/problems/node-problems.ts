@@ -30,7 +30,8 @@ export function nodeProblems(facts: NodeFacts, isPaused = false): readonly Probl
   const byState = { ...facts.nodes, refusing: facts.refusingNodes };
   const others = REPORTS.flatMap(({ state, code, text }) => {
     const names = byState[state] ?? [];
-    return names.length === 0 ? [] : problemOf(code, "nodes", `${nodesText(names)} ${text}`);
+    if (names.length === 0) return [];
+    return problemOf(code, "nodes", `${nodesText(names)} ${text}`, { nodes: names.toSorted() });
   });
   return [...downProblems(facts, isPaused), ...others];
 }

@@ -36,7 +36,7 @@ export interface Problem {
   readonly grant?: MissingGrant;
   /** The daemon's DNS Service has no ready pod, so no change to the cluster's DNS helps. */
   readonly lacksDnsPod?: boolean;
-  /** For nodes that are down, or whose pods are silent: their names. */
+  /** For a problem of nodes: their names. */
   readonly nodes?: readonly string[];
   /** For nodes that are down: Kubernetes reports one of them as ready, so a rule may block only the daemon. */
   readonly hasReadyNode?: boolean;

@@ -9,9 +9,10 @@ import { countsAsReady } from "../../model/pods.ts";
 import { kindOf, type Recovery } from "../../model/problems.ts";
 import type { Endpoint } from "../../model/record.ts";
 import type { Problem } from "../../problems/problem.ts";
+import type { CauseKind } from "../../resolve/moves/causes.ts";
 import { LAPSED } from "../../resolve/moves/lapsed-findings.ts";
 import type { Table } from "../../resolve/table/table.ts";
-import { type FailedPods, listFailedPods, type ObservedState, subjectOf } from "./states.ts";
+import { type FailedPods, listFailedPods, type NewState, type ObservedState, subjectOf } from "./states.ts";
 
 /** What the daemon knows when a state is no longer observed. */
 export interface Situation {
@@ -28,7 +29,7 @@ export interface Situation {
 
 /** Why a state, such as a problem or a drain, has ended. `kind` is stored as the cause in the history entry. */
 interface Reason {
-  readonly kind: string;
+  readonly kind: CauseKind;
   readonly text: string;
 }
 
@@ -43,7 +44,7 @@ const JUDGES: Readonly<Record<Recovery, Judge>> = {
   nodes: judgePods,
 };
 
-export function endOf(state: ObservedState, situation: Situation): State {
+export function endOf(state: ObservedState, situation: Situation): NewState {
   const { kind, code, object, attached, service, clusters } = state;
   const subject = { kind, code, object, attached, service, clusters };
   // A peer that returns is observed as reachable, so this one was deleted.
@@ -107,6 +108,7 @@ function whyNotRecovered(state: ObservedState, situation: Situation): Reason | u
     situation.members.some(({ cluster, self }) => !self && cluster === name);
   const successor = situation.problems.find((problem) => {
     if (!replacedBy.includes(problem.code)) return false;
+    if (recorded === "nodes") return state.failedPods?.some(({ node }) => problem.nodes?.includes(node!));
     const { service, attached, object } = subjectOf(problem);
     const isSameCluster = object === state.object || (!isPeer(object) && !isPeer(state.object));
     return service === state.service && attached === state.attached && isSameCluster;

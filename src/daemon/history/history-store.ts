@@ -4,6 +4,7 @@ import { append, merge, SAME_CHANGE_MS, withoutCopies } from "../../history/merg
 import { decodeStored, type StoredHistory } from "../../history/stored.ts";
 import type { HistoryLease } from "../../kubernetes/history-lease.ts";
 import { messageOf } from "../../model/errors.ts";
+import type { CauseKind } from "../../resolve/moves/causes.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { timeMs } from "../../text/json.ts";
 import type { Replica } from "../replica.ts";
@@ -194,7 +195,9 @@ export class HistoryStore {
     const sinceMs = this.#recordedSinceMs;
     const message = "The stored history was damaged, so earlier entries are lost";
     if (isDamaged && !this.isLoaded)
-      this.add([{ ...gapEntry(sinceMs, sinceMs), message, causes: [{ kind: "damaged" }] }]);
+      this.add([
+        { ...gapEntry(sinceMs, sinceMs), message, causes: [{ kind: "damaged" satisfies CauseKind }] },
+      ]);
     this.#storedUntilMs ??= sinceMs;
   }
 
