@@ -216,6 +216,7 @@ test("status warns that clients of silent endpoints may be failing, and names wh
     ["silent", /Clients that use them may be failing.*NetworkPolicy.*causeway verify -n shop.*`probe`/],
     ["blocked", /never responded to this daemon at any port.*causeway verify -n shop.*masquerading/],
     ["unverified", /never responded.*Clients that use them may be failing.*causeway verify -n shop/],
+    ["unverified", /node ports, kube-proxy in west .*nodePortAddresses.*externalAddresses\.nodes/],
   ] as const) {
     await using _ = await clusterWith({ ...WORKING, unexplained: [{ service: CART, port: "http", kind }] });
     await expectCommand("status", 1, /Requests from east to shop\/cart may fail/, text);
