@@ -12,6 +12,7 @@ import { facts, member, NOW_MS } from "../../http/facts.ts";
 import { CART, EAST, makeEndpoint, makeState, resolve, silentFor, WEST } from "../../resolve/builders.ts";
 import { expectCommand } from "../common/expect-command.ts";
 import { type FakeCluster, fakeCluster } from "../common/fake-cluster.ts";
+import { twoClusters } from "../failed-reads/two-clusters.ts";
 
 const { self, api } = facts();
 const STATES = [
@@ -93,6 +94,22 @@ test("status says for each service whether its move is written, refused or not c
   const printed = await expectCommand("status", 2, /shop\/cart is not confirmed/);
   assert.doesNotMatch(printed, /have moved/);
   await expectCommand("services", 2, /^shop\/cart .*moved, not confirmed in east/m);
+});
+
+test("an outage of one cluster's API server does not put the moves in another cluster in doubt", async (t) => {
+  const cart = resolve(STATES, { facts: [silentFor(WEST, 60_000)] });
+  const orders = { ...cart, service: parseServiceName("shop/orders") };
+  await twoClusters(t, ({ self: { cluster } }) =>
+    cluster === EAST
+      ? { imports: [{ imported: cart }], ...OUTAGES.ApiUnavailable }
+      : { imports: [{ imported: orders }] },
+  );
+  await expectCommand(
+    "status --contexts east,west",
+    2,
+    /to shop\/cart is not confirmed/,
+    /to shop\/orders have moved/,
+  );
 });
 
 test("status --wait waits for the result of the first dial, and status without it only names the member", async () => {
