@@ -134,11 +134,11 @@ test("a large Service whose slices keep changing is exported once after each pau
   assert.ok(countRuns() <= 2 + SLICE_COUNT / 4, `${countRuns()} runs`);
 });
 
-test("an attached Service is not reconciled for each of its changed slices", async () => {
+test("the pods of an attached Service are not read for each of its changed slices", async () => {
   await using cluster = new BusyCluster();
   const daemon = await start(cluster);
   slowDownExporter(cluster, daemon);
-  const countRuns = slowDown(cluster, daemon.kubernetes.controllers!.attached.services, "attachAndRemember");
+  const countRuns = slowDown(cluster, daemon.kubernetes.controllers!.attached.services, "attachmentOf");
   await changeAllSlices(cluster, "large");
   assert.ok(countRuns() >= 2 && countRuns() <= SLICE_COUNT / 4, `${countRuns()} runs`);
 });
