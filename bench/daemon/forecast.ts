@@ -5,7 +5,7 @@ import { parseArgs } from "node:util";
 import { nameOf } from "../../src/model/names.ts";
 import type { Loss } from "../../src/resolve/report/losses.ts";
 import { BusyCluster, preferring, servicesNamed } from "../../test/daemon/busy/busy-cluster.ts";
-import { SLICES } from "../../test/kubernetes/world.ts";
+import { MEMBERS, SLICES } from "../../test/kubernetes/world.ts";
 import { extractRelease } from "../../test/released/source.ts";
 import { NORTH, WEST } from "../../test/resolve/builders.ts";
 import { loadVersion } from "../../test/sim/failover/against/version.ts";
@@ -45,6 +45,8 @@ function attach({ api }: BusyCluster, name: string, at: number): void {
 
 async function start(cluster: BusyCluster, count: number, folder?: string): Promise<SimulatedDaemon> {
   const services = servicesNamed("s", count);
+  for (const name of [NORTH, WEST])
+    cluster.api.put(MEMBERS, { metadata: { name }, spec: { grants: { maxServices: count } } });
   for (const [at, service] of services.entries()) {
     // Equal services share one result. Each size occurs with and without a policy and an attached Service.
     const pods = 1 + (Math.floor(at / 6) % MAX_PODS);
@@ -58,6 +60,7 @@ async function start(cluster: BusyCluster, count: number, folder?: string): Prom
   });
   const daemon = await cluster.start(false, await loadVersion(folder));
   await cluster.pass(5_000, 1_000);
+  assert.equal(daemon.pipeline.resolver.table.size, count);
   return daemon;
 }
 
