@@ -25,4 +25,10 @@ export const QUEUE_LIMITS = {
   drainMs: 2_000,
 };
 
+/**
+ * For the queue that publishes exports, and writes nothing. The resolver, DNS and the import then need about five times as long as
+ * its run. A pause must outlast that work, or the daemon reads no events in it.
+ */
+export const PUBLISH_LIMITS = { rewriteMs: 0, pauseFactor: 10 } as const;
+
 export type QueueLimits = Readonly<typeof QUEUE_LIMITS>;

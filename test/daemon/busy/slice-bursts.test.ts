@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QUEUE_LIMITS } from "../../../src/kubernetes/reconcile/queue-limits.ts";
+import { PUBLISH_LIMITS } from "../../../src/kubernetes/reconcile/queue-limits.ts";
 import { derivedKey } from "../../../src/kubernetes/service-import/derived-service.ts";
 import { parseServiceName, type ServiceName } from "../../../src/model/names.ts";
 import { EXPORTS, SLICES } from "../../kubernetes/world.ts";
@@ -11,7 +11,7 @@ import { BusyCluster } from "./busy-cluster.ts";
 const LARGE = parseServiceName("shop/large");
 const SLICE_COUNT = 20;
 const RUN_MS = 50;
-const PAUSE_MS = QUEUE_LIMITS.pauseFactor * RUN_MS;
+const PAUSE_MS = PUBLISH_LIMITS.pauseFactor * RUN_MS;
 
 /** Writes a slice of three pods, of which the first `unreadyCount` are not ready. */
 function putSlice(
@@ -106,6 +106,18 @@ test("a change of each slice of a large Service causes three runs of the exporte
 
   await cluster.pass(PAUSE_MS);
   assert.deepEqual([countUnready(daemon, "large"), countRuns()], [SLICE_COUNT, 3]);
+});
+
+test("the work that follows an export does not use up its pause", async () => {
+  await using cluster = new BusyCluster();
+  const countRuns = slowDownExporter(cluster, await start(cluster));
+  for (let at = 0; at < SLICE_COUNT; at += 1) {
+    const runsBefore = countRuns();
+    putSlice(cluster, "large", at, 1);
+    await cluster.clock.advance(0);
+    if (countRuns() > runsBefore) cluster.clock.block(5 * RUN_MS);
+  }
+  assert.equal(countRuns(), 2);
 });
 
 test("a single change of a large Service is exported at once, in both IP families", async () => {
