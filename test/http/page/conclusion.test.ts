@@ -8,7 +8,7 @@ const CLUSTERS = ["east", "north", "west"].map(parseClusterId);
 /** @param reached for each context, the peers that its daemon reaches; undefined if it does not answer */
 function concludeInEast(reached: Readonly<Record<string, string | undefined>>): string | undefined {
   const views = Object.entries(reached).map(([context, names]) => {
-    if (names === undefined) return { context, peers: [] };
+    if (names === undefined) return { context, title: "", peers: [] };
     const peers = CLUSTERS.filter((cluster) => cluster !== context).map((cluster) => {
       const verdict = names.includes(cluster) ? "connected" : "unreachable";
       return {
@@ -18,7 +18,7 @@ function concludeInEast(reached: Readonly<Record<string, string | undefined>>): 
         path: { state: "notChecked", message: "", tried: [] as never[] },
       } as const;
     });
-    return { context, cluster: context, peers };
+    return { context, cluster: context, title: "", peers };
   });
   return concludeFor(views[0]!, views);
 }
@@ -40,9 +40,16 @@ test("concludeFor tells a silent daemon from one that is cut off", () => {
   assert.match(concludeInEast({ ...others, west: "" })!, /^west is running, but cut off/);
   assert.match(concludeInEast(others)!, /^No other cluster reaches a daemon in west/);
   assert.match(
-    concludeInEast({ ...others, north: "east west" })!,
+    concludeInEast({ ...others, north: "east west", west: "north" })!,
     /^The network between east and west has failed/,
   );
+});
+
+test("concludeFor blames the network only if both ends report the loss", () => {
+  const lastViewOfWest = "east north";
+  assert.equal(concludeInEast({ east: "north", north: "east", west: lastViewOfWest }), undefined);
+  assert.equal(concludeInEast({ east: "north", north: "east west", west: lastViewOfWest }), undefined);
+  assert.equal(concludeInEast({ east: "north", north: "east west" }), "Other clusters still reach west.");
 });
 
 test("concludeFor has no conclusion without a failure, or from one view", () => {
