@@ -33,6 +33,8 @@ export interface Lane {
 export interface Timeline extends Period {
   /** `day`, `month`, or the start of an incident. */
   readonly range: string;
+  /** The requested incident is not in the histories, so the default range is shown. */
+  readonly isIncidentUnknown: boolean;
   readonly nowMs: number;
   /** Nothing is known about the time before this. */
   readonly beganMs: number;
@@ -82,6 +84,7 @@ export function buildTimeline(histories: readonly HistoryDocument[], range: stri
   const sinceSeconds = (nowMs - shown.fromMs) / 1_000 + 1;
   return escapeStrings({
     ...shown,
+    isIncidentUnknown: range !== "" && range !== shown.range && findIncident(incidents, range) === undefined,
     nowMs,
     beganMs,
     incidents: incidents.slice(-MAX.incidents).map(({ fromMs }) => fromMs),
@@ -157,15 +160,18 @@ function findIncidents(spans: readonly Span[]): readonly Period[] {
   return incidents;
 }
 
+/** Clusters record different starts of one incident, so the time need not be exact. */
+function findIncident(incidents: readonly Period[], range: string): Period | undefined {
+  return incidents.find(({ fromMs }) => Math.abs(fromMs - Number.parseInt(range, 10)) < CALM_MS);
+}
+
 function choosePeriod(
   range: string,
   incidents: readonly Period[],
   beganMs: number,
   nowMs: number,
 ): Period & Pick<Timeline, "range"> {
-  const incident =
-    incidents.find(({ fromMs }) => Math.abs(fromMs - Number.parseInt(range, 10)) < CALM_MS) ??
-    incidents.findLast(({ toMs }) => toMs >= nowMs - DAY_MS);
+  const incident = findIncident(incidents, range) ?? incidents.findLast(({ toMs }) => toMs >= nowMs - DAY_MS);
   if (RANGES_MS.has(range) || incident === undefined) {
     const name = RANGES_MS.has(range) ? range : "day";
     const fromMs = Math.max(nowMs - RANGES_MS.get(name)!, Math.min(beganMs, nowMs - 60_000));

@@ -46,7 +46,7 @@ describe("the page over the demo", () => {
       async () => (await page.evaluate("navigator.clipboard.readText()")) === command,
     );
     await page.keyboard.press("Escape");
-    await page.waitForURL(`${ui.url}?context=north&without=west`);
+    await page.waitForURL(/\?context=north(&range=\w+)?&without=west$/);
     await untilText(page, "#what-if", /1 service would have no endpoints.*shop\/db/);
     await inspectPage(page, "what-if");
   });

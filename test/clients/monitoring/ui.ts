@@ -7,9 +7,16 @@ import type { UiServer } from "../../../src/http/ui/ui-server.ts";
 
 const COMMAND = fileURLToPath(new URL("../../../src/cli/causeway", import.meta.url));
 
-/** Runs `causeway ui`. Disposing of the result sends Ctrl-C, and asserts that the command succeeds. */
-export async function startUi(kubeconfig: string, contexts: readonly string[]): Promise<UiServer> {
-  const child = spawn(COMMAND, ["ui", "--kubeconfig", kubeconfig, "--contexts", contexts.join()], {
+/**
+ * Runs `causeway ui`. Disposing of the result sends Ctrl-C, and asserts that the command succeeds.
+ * @param flags by default, they leave the preferred port to the one test that needs it
+ */
+export async function startUi(
+  kubeconfig: string,
+  contexts: readonly string[],
+  flags: readonly string[] = ["--port=0"],
+): Promise<UiServer> {
+  const child = spawn(COMMAND, ["ui", "--kubeconfig", kubeconfig, "--contexts", contexts.join(), ...flags], {
     stdio: ["ignore", "pipe", "inherit"],
   });
   const exited = once(child, "exit");

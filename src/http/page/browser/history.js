@@ -1,8 +1,9 @@
 /** @import { Lane, Timeline } from "../timeline.ts" */
 /** @import { Answer } from "./requests.js" */
-/** @import { Choose } from "./url-state.js" */
+/** @import { Choices, Choose } from "./url-state.js" */
 import { h } from "preact";
-import { Card, durationText, icon, note, shortenTimes, tableHead } from "./elements.js";
+import { useLayoutEffect } from "preact/hooks";
+import { badge, Card, durationText, icon, note, shortenTimes, tableHead } from "./elements.js";
 import { isCurrent, useRequest } from "./requests.js";
 
 const POLL_MS = 5_000;
@@ -12,11 +13,15 @@ const TICK_STEPS_SECONDS = [5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600,
 /** A span covers those with the levels before its own. */
 const LAYERS = ["unknown", "info", "warning", "critical"];
 
-/** @param {{ range: string, choose: Choose }} props */
-export function History({ range, choose }) {
+/** @param {{ choices: Choices, choose: Choose }} props */
+export function History({ choices: { range, isFollowing }, choose }) {
   /** @type {Answer<Timeline>} */
-  const answer = useRequest(`page/history?range=${range}`, { intervalMs: POLL_MS });
+  const answer = useRequest(`page/history?range=${isFollowing ? "" : range}`, { intervalMs: POLL_MS });
   const timeline = answer.value;
+  // The address names what is shown, because the latest incident will be another one when a link is opened.
+  useLayoutEffect(() => {
+    if (isFollowing && timeline !== undefined && timeline.range !== range) choose({ range: timeline.range });
+  });
   const card = { id: "history", title: "History" };
   if (timeline === undefined)
     return answer.error === undefined ? null : h(Card, { ...card, aside: note(answer.error) });
@@ -28,6 +33,12 @@ export function History({ range, choose }) {
   return h(
     Card,
     { ...card, aside: rangeButtons(timeline, choose) },
+    timeline.isIncidentUnknown &&
+      h(
+        "p",
+        { role: "alert" },
+        badge("warning", "The history has no incident at the time in this address. Another time is shown."),
+      ),
     headlines.length > 0 &&
       h(
         "ul",
@@ -48,7 +59,7 @@ export function History({ range, choose }) {
           "table",
           null,
           tableHead(["Time (UTC)", "What happened", "Seen in"]),
-          h("tbody", null, rows.map(entryRow)),
+          h("tbody", null, rows.toReversed().map(entryRow)),
         ),
       ),
     h(
@@ -77,7 +88,11 @@ function rangeButtons({ incidents, range: shown }, choose) {
     "div",
     { class: "ranges", role: "group", "aria-label": "Shown time" },
     ranges.map(({ range, title }) =>
-      h("button", { "aria-pressed": range === shown, onClick: () => choose({ range }) }, title),
+      h(
+        "button",
+        { "aria-pressed": range === shown, onClick: () => choose({ range, isFollowing: false }) },
+        title,
+      ),
     ),
   );
 }

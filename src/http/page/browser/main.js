@@ -4,7 +4,7 @@
 /** @import { Answer } from "./requests.js" */
 /** @import { Choices, Choose } from "./url-state.js" */
 import { Fragment, h, render } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useLayoutEffect } from "preact/hooks";
 import { Clusters, Connections, nameOf } from "./clusters.js";
 import { byLevel, Command, icon, note, timeText } from "./elements.js";
 import { History } from "./history.js";
@@ -17,17 +17,20 @@ import { WhatIf } from "./what-if.js";
 const MAX_PEERS_IN_COLUMN = 12;
 
 function App() {
-  const [choices, chooseInUrl] = useChoices();
+  const [choices, choose] = useChoices();
   /** @type {Answer<readonly View[]>} */
   const answer = useRequest("page/views", { intervalMs: POLL_MS });
   const views = answer.value ?? [];
-  // Show the cluster whose kubectl context is in the URL. Without one, show the cluster with the most urgent problem.
-  const view = views.find(({ context }) => context === choices.context) ?? views.toSorted(byLevel)[0];
-  // Each choice also stores the context in the URL, so that the page stays on this cluster.
-  /** @type {Choose} */
-  const choose = (changes) => chooseInUrl({ context: view?.context ?? "", ...changes });
+  // Without a context in the URL, the page opens the most urgent of the clusters that answer, and then stays there.
+  const urgent = views.filter(({ cluster }) => cluster !== undefined).toSorted(byLevel)[0]?.context;
+  useLayoutEffect(() => {
+    if (choices.context === "" && urgent !== undefined) choose({ context: urgent });
+  });
+  const wanted = choices.context || urgent;
+  const view = wanted === undefined ? views[0] : views.find(({ context }) => context === wanted);
+  const isUnknown = view === undefined && views.length > 0;
   const base = view === undefined ? "" : `views/${views.indexOf(view)}/`;
-  const otherViews = views.length > 1 && isCurrent(answer) ? views : [];
+  const otherViews = (views.length > 1 || isUnknown) && isCurrent(answer) ? views : [];
   return h(
     Fragment,
     null,
@@ -43,9 +46,22 @@ function App() {
           views.map((each) => viewButton(each, views, each === view, choose)),
         ),
     ),
-    answer.value === undefined
-      ? h("main", null, h(Banner, { headline: withoutAnswer(answer), flags: "" }))
-      : h(ClusterView, { key: base, base, view, views: otherViews, choices, choose }),
+    answer.value === undefined || isUnknown
+      ? h(
+          "main",
+          null,
+          h(Banner, { headline: isUnknown ? unknownContext(choices.context) : withoutAnswer(answer) }),
+        )
+      : h(ClusterView, {
+          // After a restart of `ui`, a context can have another index.
+          key: `${base} ${view?.context}`,
+          base,
+          view,
+          views: otherViews,
+          isUiAnswering: isCurrent(answer),
+          choices,
+          choose,
+        }),
   );
 }
 
@@ -80,9 +96,9 @@ function viewButton(view, views, isChosen, choose) {
   );
 }
 
-/** @param {{ base: string, view: View | undefined, views: readonly View[], choices: Choices, choose: Choose }} props */
-function ClusterView({ base, view, views, choices, choose }) {
-  const { search, offset, why, without, range } = choices;
+/** @param {{ base: string, view: View | undefined, views: readonly View[], isUiAnswering: boolean, choices: Choices, choose: Choose }} props */
+function ClusterView({ base, view, views, isUiAnswering, choices, choose }) {
+  const { search, offset, why, without } = choices;
   const query = new URLSearchParams({ search, offset: String(offset), limit: String(PAGE_SIZE) });
   for (const name of choices.only) query.append("only", name);
   /** @type {Answer<Overview>} */
@@ -91,8 +107,9 @@ function ClusterView({ base, view, views, choices, choose }) {
   // A daemon does not know the name of its context. Most users name it after the cluster.
   const flags = view?.flags ?? (overview === undefined ? "" : `--context ${overview.self.cluster}`);
   const name = overview?.self.cluster ?? (view && nameOf(view));
-  const headline =
-    overview === undefined || !isCurrent(answer) ? withoutAnswer(answer, name) : overview.headline;
+  const isUiLost = view !== undefined && (answer.isDisconnected || !isUiAnswering);
+  const current = isCurrent(answer) ? overview : undefined;
+  const headline = current?.headline ?? (isUiLost ? withoutUi(answer) : withoutAnswer(answer, name));
   const connections = views.length > 0 && h(Connections, { views });
   const isMatrixWide = overview === undefined || overview.peers.length > MAX_PEERS_IN_COLUMN;
   const source =
@@ -102,12 +119,12 @@ function ClusterView({ base, view, views, choices, choose }) {
     { class: isCurrent(answer) ? "" : "stale" },
     h(Banner, {
       headline,
-      flags,
+      checkFlags: isUiLost ? undefined : flags,
       source,
-      conclusion: isCurrent(answer) && views.length > 0 ? view?.conclusion : undefined,
+      conclusion: current && view && views.length > 0 ? conclusionFor(current, view) : undefined,
     }),
     overview && h(Problems, { problems: overview.problems, flags, views: view ? [view, ...views] : views }),
-    h(History, { range, choose }),
+    h(History, { choices, choose }),
     isMatrixWide && connections,
     overview &&
       h(
@@ -122,22 +139,61 @@ function ClusterView({ base, view, views, choices, choose }) {
 }
 
 /**
+ * The two come from different requests. A conclusion about another state of the peers would contradict the headline.
+ * @param {Overview} overview
+ * @param {View} view
+ */
+function conclusionFor(overview, view) {
+  const [silentInOverview, silentInView] = [overview, view].map(({ peers }) =>
+    peers
+      .flatMap(({ cluster, verdict }) => (verdict === "suspect" || verdict === "unreachable" ? cluster : []))
+      .join(),
+  );
+  return silentInOverview === silentInView ? view.conclusion : undefined;
+}
+
+/**
+ * @param {string} context
+ * @returns {Headline}
+ */
+function unknownContext(context) {
+  const sentences = [`Choose a cluster above, or start causeway ui again with the context ${context}.`];
+  return { level: "unknown", title: "This address names a context that the page does not have", sentences };
+}
+
+/**
+ * @param {Answer<unknown>} answer
+ * @returns {Headline}
+ */
+function withoutUi({ at }) {
+  const advice =
+    "The daemons do not depend on it. This page continues when the command runs again at this port.";
+  return { level: "unknown", title: "No answer from causeway ui", sentences: [advice, ...ageSentences(at)] };
+}
+
+/** @param {Date | undefined} at */
+function ageSentences(at) {
+  return at === undefined ? [] : [`Everything below is from ${timeText(at)}.`];
+}
+
+/**
  * @param {Answer<unknown>} answer
  * @param {string} [cluster]
  * @returns {Headline}
  */
-function withoutAnswer({ error, at }, cluster) {
+function withoutAnswer({ error, at, isDisconnected }, cluster) {
   const daemon = cluster === undefined ? "the daemon" : `the daemon of ${cluster}`;
-  const stale = at === undefined ? [] : [`Everything below is from ${timeText(at)}.`];
+  const stale = ageSentences(at);
+  const hint = isDisconnected ? ": the daemon or the port forwarding has stopped" : "";
   if (error !== undefined)
-    return { level: "unknown", title: `No answer from ${daemon}`, sentences: [`${error}.`, ...stale] };
+    return { level: "unknown", title: `No answer from ${daemon}`, sentences: [`${error}${hint}.`, ...stale] };
   return at === undefined
     ? { level: "info", title: `Connecting to ${daemon}`, sentences: [] }
     : { level: "unknown", title: `No recent answer from ${daemon}`, sentences: stale };
 }
 
-/** @param {{ headline: Headline, flags: string, source?: string | undefined, conclusion?: string | undefined }} props */
-function Banner({ headline: { level, title, cause, sentences }, flags, source, conclusion }) {
+/** @param {{ headline: Headline, checkFlags?: string | undefined, source?: string | undefined, conclusion?: string | undefined }} props */
+function Banner({ headline: { level, title, cause, sentences }, checkFlags, source, conclusion }) {
   useEffect(() => {
     document.title = `${title} · Causeway`;
   }, [title]);
@@ -154,7 +210,9 @@ function Banner({ headline: { level, title, cause, sentences }, flags, source, c
         h("h1", null, title),
         [cause, conclusion, ...sentences].map((sentence) => sentence && h("p", null, sentence)),
       ),
-      level === "unknown" ? h(Command, { command: "kubectl causeway check", flags }) : note(source),
+      level === "unknown"
+        ? checkFlags !== undefined && h(Command, { command: "kubectl causeway check", flags: checkFlags })
+        : note(source),
     ),
   );
 }

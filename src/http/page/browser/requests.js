@@ -1,10 +1,10 @@
 import { useEffect, useState } from "preact/hooks";
 
 /**
- * After an error, `value` and `at` are still those of the last successful request. `isOld`: a request that is repeated has had no
- * answer for several intervals, because it hangs or the tab was hidden.
+ * After an error, `value` and `at` are still those of the last successful request. `isOld`: there has been no
+ * answer for several intervals, because it hangs or the tab was hidden. `isDisconnected`: the server of the page is gone.
  * @template T
- * @typedef {{ value?: T, at?: Date, error?: string, isOld?: boolean }} Answer
+ * @typedef {{ value?: T, at?: Date, error?: string, isOld?: boolean, isDisconnected?: boolean | undefined }} Answer
  */
 
 export const POLL_MS = 2_000;
@@ -14,10 +14,10 @@ const TIMEOUT_MS = 15_000;
 const DEBOUNCE_MS = 80;
 
 /**
- * Requests a URL. No request is sent while the tab is hidden.
+ * Requests a URL again and again, after an error within {@link POLL_MS}. No request is sent while the tab is hidden.
  * @template T
  * @param {string} url
- * @param {{ intervalMs?: number, isText?: boolean }} options without `intervalMs`, the request is repeated only after HTTP 503
+ * @param {{ intervalMs: number, isText?: boolean }} options
  * @returns {Answer<T>}
  */
 export function useRequest(url, { intervalMs, isText = false }) {
@@ -31,19 +31,21 @@ export function useRequest(url, { intervalMs, isText = false }) {
         document.addEventListener("visibilitychange", () => void update(), { once: true, signal });
         return;
       }
-      const { value, error, isBusy } = await request(url, isText, signal);
+      const { value, error, isDisconnected } = await request(url, isText, signal);
       if (signal.aborted) return;
       setAnswer((last) =>
-        error === undefined ? { value: /** @type {T} */ (value), at: new Date() } : { ...last, error },
+        error === undefined
+          ? { value: /** @type {T} */ (value), at: new Date() }
+          : { ...last, error, isDisconnected },
       );
-      if (isBusy || intervalMs !== undefined) setTimeout(() => void update(), intervalMs ?? POLL_MS);
+      setTimeout(() => void update(), error === undefined ? intervalMs : POLL_MS);
     };
     setTimeout(() => void update(), DEBOUNCE_MS);
     return () => controller.abort();
   }, [url, intervalMs, isText]);
   const { at } = answer;
   useEffect(() => {
-    if (at === undefined || intervalMs === undefined) return undefined;
+    if (at === undefined) return undefined;
     const markOld = () => setAnswer((last) => (last.at === at ? { ...last, isOld: true } : last));
     const timer = setTimeout(markOld, MAX_AGE_INTERVALS * intervalMs);
     return () => clearTimeout(timer);
@@ -60,7 +62,7 @@ export function isCurrent({ error, isOld }) {
  * @param {string} url
  * @param {boolean} isText
  * @param {AbortSignal} signal
- * @returns {Promise<{ value?: unknown, error?: string, isBusy?: boolean }>}
+ * @returns {Promise<{ value?: unknown, error?: string, isDisconnected?: boolean }>}
  */
 async function request(url, isText, signal) {
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
@@ -68,12 +70,11 @@ async function request(url, isText, signal) {
     const headers = { accept: isText ? "text/plain" : "application/json" };
     const response = await fetch(url, { headers, signal: AbortSignal.any([signal, timeout]) });
     const text = await response.text();
-    if (!response.ok)
-      return { error: text.trim() || `HTTP ${response.status}`, isBusy: response.status === 503 };
+    if (!response.ok) return { error: text.trim() || `HTTP ${response.status}` };
     return { value: isText ? text : JSON.parse(text) };
   } catch (error) {
     if (error instanceof SyntaxError) return { error: "The response is not JSON" };
     if (timeout.aborted) return { error: `No response within ${TIMEOUT_MS / 1_000} s` };
-    return { error: "The connection failed: the daemon or the port forwarding has stopped" };
+    return { error: "The page has lost its connection", isDisconnected: true };
   }
 }
