@@ -73,6 +73,26 @@ test("a healthy banner has no diagnosis from an earlier state", async () => {
   assert.doesNotMatch(await untilText(page, "#banner.ok", "Healthy"), /cut off/);
 });
 
+test("a forecast is renewed as soon as a cluster fails, and otherwise after half a minute", async () => {
+  let verdict: PeerState = "connected";
+  let services = 2;
+  await using daemon = await serveSources({
+    status: () => facts({ members: [member("west", { verdict })] }),
+    whatIf: async () => ({ services, nothing: [], lastResort: [], moved: [] }),
+  });
+  await using page = await openPage(browser, "about:blank");
+  await page.clock.install();
+  await page.goto(`${daemon.url}?without=east`);
+  await untilText(page, ".forecast", "of 2 ");
+  services = 3;
+  await page.clock.fastForward(30_000);
+  await untilText(page, ".forecast", "of 3 ");
+  [verdict, services] = ["unreachable", 4];
+  await untilText(page, "#banner", "No daemon answers in west");
+  assert.doesNotMatch(await untilText(page, ".forecast", /./), /of 3 /);
+  await untilText(page, ".forecast", "of 4 ");
+});
+
 test("three tabs with notes fit at 320 px", async () => {
   await using parts = new AsyncDisposableStack();
   const url = await serveThree(parts, () => "connected");

@@ -131,7 +131,7 @@ function ClusterView({ base, view, views, isUiAnswering, choices, choose }) {
         "div",
         { class: "columns" },
         h("div", null, h(Clusters, { overview })),
-        h("div", null, !isMatrixWide && connections, h(WhatIf, { base, overview, without, choose })),
+        h("div", null, !isMatrixWide && connections, h(WhatIf, { base, overview, views, without, choose })),
       ),
     overview && h(Services, { overview, views, choices, choose }),
     why !== "" && h(Explanation, { key: why, base, service: why, flags, choose }),

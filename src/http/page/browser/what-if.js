@@ -1,4 +1,5 @@
 /** @import { Overview } from "../overview.ts" */
+/** @import { View } from "../../ui/views.ts" */
 /** @import { Answer } from "./requests.js" */
 /** @import { Choose } from "./url-state.js" */
 import { h } from "preact";
@@ -7,9 +8,12 @@ import { Card, note, timeText } from "./elements.js";
 import { forecastLines } from "./forecast.js";
 import { useRequest } from "./requests.js";
 
-/** @param {{ base: string, overview: Overview, without: readonly string[], choose: Choose }} props */
-export function WhatIf({ base, overview: { self, peers, zones }, without, choose }) {
-  // A forecast resolves every service again, so it is repeated only on request.
+/** A forecast resolves every service again, so it is repeated less often than the other requests. */
+const RENEW_MS = 30_000;
+
+/** @param {{ base: string, overview: Overview, views: readonly View[], without: readonly string[], choose: Choose }} props */
+export function WhatIf({ base, overview, views, without, choose }) {
+  const { self, peers, zones } = overview;
   const [round, setRound] = useState(0);
   const members = [self, ...peers];
   const url = `${base}whatif?${new URLSearchParams(without.map((loss) => ["without", loss]))}`;
@@ -34,7 +38,7 @@ export function WhatIf({ base, overview: { self, peers, zones }, without, choose
       choices("Zones", "zone:", zones),
     ),
     without.length > 0 && [
-      h(ForecastResult, { key: `${url} ${round}`, url }),
+      h(ForecastResult, { key: `${url} ${round} ${basisOf(overview, views)}`, url }),
       h(
         "footer",
         null,
@@ -43,6 +47,21 @@ export function WhatIf({ base, overview: { self, peers, zones }, without, choose
       ),
     ],
   );
+}
+
+/**
+ * The state for which a forecast was calculated. When it changes, the forecast is discarded at once.
+ * @param {Overview} overview
+ * @param {readonly View[]} views
+ */
+function basisOf({ headline, serviceCount, self, peers }, views) {
+  return JSON.stringify([
+    headline,
+    serviceCount,
+    [self, ...peers].map(({ restriction }) => restriction?.kind),
+    peers.map(({ verdict, path }) => [verdict, path?.state === "broken"]),
+    views.map(({ cluster, level }) => [cluster, level]),
+  ]);
 }
 
 /**
@@ -67,8 +86,8 @@ function lossChoices({ title, prefix, names }, without, choose) {
 /** @param {{ url: string }} props */
 function ForecastResult({ url }) {
   /** @type {Answer<string>} */
-  const { value, at, error } = useRequest(url, { isText: true });
+  const { value, at, error } = useRequest(url, { intervalMs: RENEW_MS, isText: true });
   const content =
-    value && at ? [forecastLines(value), note(`Calculated at ${timeText(at)}`)] : (error ?? "Calculating");
+    error ?? (value && at ? [forecastLines(value), note(`Calculated at ${timeText(at)}`)] : "Calculating");
   return h("div", { class: "forecast", "aria-live": "polite" }, content);
 }
