@@ -143,6 +143,7 @@ test("the dialog of a long name shows its command at 320 px, and Back closes it"
   assert.ok(command.y + command.height <= dialog.y + dialog.height, JSON.stringify({ dialog, command }));
   await page.goBack();
   await page.locator("dialog").waitFor({ state: "detached" });
+  assert.ok(await hasFocus(page, "#services tbody button"));
 
   // Close leaves no entry behind, so Back then leaves the page.
   await click(page, `Why? ${service}`);
