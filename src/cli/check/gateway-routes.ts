@@ -1,4 +1,5 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
+import { readReached } from "../../kubernetes/objects/reached-endpoints.ts";
 import { nameOf, namespaceOf } from "../../model/names.ts";
 import {
   ATTACH_ANNOTATION,
@@ -6,7 +7,6 @@ import {
   SOURCE_SERVICE_LABEL,
 } from "../../model/well-known-labels.ts";
 import type { ObjectApi } from "../../setup/object-api.ts";
-import { fields, items } from "../../text/json.ts";
 import { toPrintable } from "../../text/printable.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import type { CheckFinding } from "./finding.ts";
@@ -66,7 +66,7 @@ interface BackendResult {
 async function judgeBackend(
   route: Route,
   backend: Backend,
-  { service, type }: Import,
+  { service, type, ports }: Import,
   isReady: () => Promise<boolean>,
 ): Promise<BackendResult | undefined> {
   if (backend.kind === "Service")
@@ -74,7 +74,11 @@ async function judgeBackend(
       result: "info",
       text: `its backend ${backend.name} is the derived Service of ${service}. Some gateways miss its drains and failovers`,
     };
-  const failure = findFailure(route, backend);
+  const failure = findFailure(
+    route,
+    backend,
+    ports.map(({ port }) => port),
+  );
   if (failure !== undefined && (await isReady()))
     return {
       result: "warning",
@@ -97,8 +101,10 @@ async function hasReadyEndpoints(api: ObjectApi, { service, derivedService }: Im
     derivedService === undefined
       ? `${SOURCE_SERVICE_LABEL}=${nameOf(service)}`
       : `${SERVICE_NAME_LABEL}=${derivedService}`;
-  const reading = api.list("EndpointSlice", { namespace: namespaceOf(service), labelSelector }, (slice) =>
-    items(fields(slice).endpoints).some((endpoint) => fields(fields(endpoint).conditions).ready !== false),
+  const reading = api.list(
+    "EndpointSlice",
+    { namespace: namespaceOf(service), labelSelector },
+    ({ endpoints }) => readReached(endpoints).some(({ ready }) => ready),
   );
   const slices = await api.unlessFailed(reading, "some routes of gateways are not checked");
   return slices?.includes(true) ?? false;

@@ -9,6 +9,8 @@ export interface Backend {
   readonly kind: "Service" | "ServiceImport" | "other";
   readonly namespace: string;
   readonly name: string;
+  /** The port of each reference to it, which may be missing. */
+  readonly ports: readonly unknown[];
 }
 
 export interface Route {
@@ -29,46 +31,68 @@ const MISTAKES_IN_ROUTE: ReadonlySet<string> = new Set([
   "PortNotFound",
   "PortNotSpecified",
 ]);
+/** These reasons are always about an object that the route refers to. */
+const UNUSABLE_OBJECT: ReadonlySet<string> = new Set(["InvalidKind", "BackendNotFound", "EndpointsNotFound"]);
 
 export function readRoute(object: KubeObject): Route {
   const { name, namespace = "", generation } = object.metadata;
-  const references = items(fields(fields(object).spec).rules).flatMap((rule) => [
-    ...items(fields(rule).backendRefs),
-    ...items(fields(rule).filters).flatMap((filter) => fields(filter).extensionRef ?? []),
-  ]);
-  const backends = references.map((reference) => readBackend(reference, namespace));
-  const failures = items(fields(fields(object).status).parents)
+  const rules = items(fields(object.spec).rules).map(fields);
+  const backendRefs = rules.flatMap((rule) => items(rule.backendRefs)).map(fields);
+  const filters = [...rules, ...backendRefs].flatMap((each) => items(each.filters)).map(fields);
+  const filterRefs = filters.flatMap(
+    (each) => each.extensionRef ?? fields(each.requestMirror).backendRef ?? [],
+  );
+  const references = [...backendRefs, ...filterRefs].map((reference) => readBackend(reference, namespace));
+  const backends = Map.groupBy(references, (each) => `${each.kind} ${each.namespace}/${each.name}`)
+    .values()
+    .map((same) => ({ ...same[0]!, ports: same.flatMap(({ ports }) => ports) }));
+  const failures = items(fields(object.status).parents)
     .flatMap((status) => readConditions({ status }))
     .filter(({ type, status }) => BACKEND_CONDITIONS.has(type) && status === "False")
     .filter(({ reason }) => !MISTAKES_IN_ROUTE.has(reason))
     .filter(({ observedGeneration }) => (observedGeneration ?? generation) === generation);
-  const distinct = new Map(backends.map((backend) => [JSON.stringify(backend), backend]));
-  return { kind: object.kind, namespace, name, backends: [...distinct.values()], failures };
+  return { kind: object.kind, namespace, name, backends: [...backends], failures };
 }
 
 function readBackend(reference: unknown, routeNamespace: string): Backend {
-  const { group = "", kind = "Service", namespace, name } = fields(reference);
-  const target = { namespace: text(namespace) || routeNamespace, name: text(name) };
-  if (group === "" && kind === "Service") return { kind, ...target };
+  const { group = "", kind = "Service", namespace, name, port } = fields(reference);
+  const target = { namespace: text(namespace) || routeNamespace, name: text(name), ports: [port] };
+  // Traefik also accepts `core` as the name of the core group.
+  if ((group === "" || group === "core") && kind === "Service") return { kind, ...target };
   if (group === "multicluster.x-k8s.io" && kind === "ServiceImport") return { kind, ...target };
   return { kind: "other", ...target };
 }
 
 /**
- * Returns the route's condition that reports this ServiceImport as unusable. Conditions apply to the whole route, so the failed backend
- * has to be inferred from their reason and message.
+ * Returns the route's condition that reports this ServiceImport as unusable. Conditions apply to the whole route, and each controller
+ * has its own messages. So the message decides only if the route's references leave several causes.
+ * @param importPorts the ports of the ServiceImport
  */
-export function findFailure({ backends, failures }: Route, serviceImport: Backend): Condition | undefined {
-  const { namespace, name } = serviceImport;
-  const hasServiceOfSameName = backends.some(
-    (each) => each.kind === "Service" && each.namespace === namespace && each.name === name,
-  );
+export function findFailure(
+  { backends, failures }: Route,
+  serviceImport: Backend,
+  importPorts: readonly unknown[],
+): Condition | undefined {
+  const others = backends.filter((each) => each !== serviceImport);
+  // Cilium reports a missing or wrong port with the reasons for an unusable object.
+  const hasValidPorts = serviceImport.ports.every((port) => importPorts.includes(port));
   return failures.find(({ reason, message }) => {
-    if (reason === "InvalidKind") return backends.every(({ kind }) => kind !== "other");
-    const words = message.split(/[^\w./-]+/).map((word) => word.replace(/\.$/, ""));
-    const isNamed = words.some(
-      (word) => word === `${namespace}/${name}` || word.startsWith(`${name}.${namespace}.svc.`),
-    );
-    return isNamed && (!hasServiceOfSameName || /service ?import|\.clusterset\./i.test(message));
+    const suspects = reason === "InvalidKind" ? others.filter(({ kind }) => kind === "other") : others;
+    if (UNUSABLE_OBJECT.has(reason) && hasValidPorts && suspects.length === 0) return true;
+    const named = backends.filter((each) => isNamedIn(message, each));
+    if (!/service ?import|\.clusterset\./i.test(message))
+      return named.length === 1 && named[0] === serviceImport;
+    return named.includes(serviceImport) || named.every(({ kind }) => kind !== "ServiceImport");
   });
+}
+
+/** Controllers write `NAMESPACE/NAME`, `GROUP/KIND/NAMESPACE/NAME`, a DNS name, or the name in quotes. */
+function isNamedIn(message: string, { namespace, name }: Backend): boolean {
+  const words = message.split(/[^\w./-]+/).map((word) => word.replace(/\.$/, ""));
+  return (
+    message.includes(`"${name}"`) ||
+    words.some(
+      (word) => `/${word}`.endsWith(`/${namespace}/${name}`) || word.startsWith(`${name}.${namespace}.svc.`),
+    )
+  );
 }

@@ -18,10 +18,17 @@ function unresolved(reason: string, message: string): object {
   return { type: "ResolvedRefs", reason, message };
 }
 
-function routes(backendRefs: readonly object[], failure?: object, namespace = "shop"): object {
+function routes(
+  backendRefs: readonly object[],
+  failure?: object,
+  namespace = "shop",
+  filters: readonly object[] = [],
+): object {
   const conditions = failure ? [{ status: "False", observedGeneration: 2, ...failure }] : [];
   const metadata = { name: "web", namespace, generation: 2 };
-  return { items: [{ metadata, spec: { rules: [{ backendRefs }] }, status: { parents: [{ conditions }] } }] };
+  return {
+    items: [{ metadata, spec: { rules: [{ backendRefs, filters }] }, status: { parents: [{ conditions }] } }],
+  };
 }
 
 function slices(ready: boolean): object {
@@ -86,11 +93,54 @@ test("check warns if a route reports an import as unusable, but only while it ha
   assert.doesNotMatch(await check(0), /GatewayRoute/);
 });
 
+test("check finds the routes that Traefik and Cilium cannot serve", async () => {
+  await using cluster = await clusterWithGatewayApi();
+  const middleware = { extensionRef: { group: "traefik.io", kind: "Middleware", name: "auth" } };
+  const ofTraefik = unresolved(
+    "InvalidKind",
+    "Cannot load HTTPBackendRef multicluster.x-k8s.io/ServiceImport/shop/cart: unsupported",
+  );
+  const ofCilium = unresolved(
+    "BackendNotFound",
+    "Attempt to reference a ServiceImport backend while the CRD is missing",
+  );
+  for (const route of [
+    routes([CART], ofTraefik, "shop", [middleware]),
+    routes([CART, { name: "orders" }], ofCilium),
+    routes([CART], unresolved("BackendNotFound", "A sentence that names nothing")),
+  ]) {
+    cluster.answer("/httproutes", route);
+    await check(1, /! GatewayRoute: HTTPRoute shop\/web: its controller cannot use ServiceImport shop\/cart/);
+  }
+  cluster.answer("/httproutes", routes([{ group: "core", kind: "Service", name: "derived-1" }]));
+  await check(0, /- GatewayRoute: .* derived-1 is the derived Service of shop\/cart/);
+});
+
+test("check does not blame the only backend for a wrong port, a filter or a mirror", async () => {
+  await using cluster = await clusterWithGatewayApi();
+  const filter = { extensionRef: { group: "example.com", kind: "Filter", name: "auth" } };
+  const mirror = { requestMirror: { backendRef: { name: "shadow", port: 80 } } };
+  const notFound = unresolved("BackendNotFound", "Not found");
+  for (const route of [
+    routes([{ ...CART, port: 81 }], notFound),
+    routes([{ ...CART, port: undefined }], unresolved("InvalidKind", "Must have port")),
+    routes(
+      [{ ...CART, filters: [filter] }],
+      unresolved("InvalidKind", "Unsupported ExtensionRef kind Filter"),
+    ),
+    routes([CART], notFound, "shop", [mirror]),
+  ]) {
+    cluster.answer("/httproutes", route);
+    assert.doesNotMatch(await check(0), /GatewayRoute/, JSON.stringify(route));
+  }
+});
+
 test("check does not blame an import for another backend, a mistake in the route, or an outdated status", async () => {
   await using cluster = await clusterWithGatewayApi();
   for (const [other, failure] of [
     [{ name: "cart" }, noEndpoints("Service shop/cart")],
     [{ ...CART, name: "cart-2" }, noEndpoints("ServiceImport shop/cart-2")],
+    [{ ...CART, name: "cart-2" }, unresolved("BackendNotFound", 'ServiceImport "cart-2" not found')],
     [{ group: "example.com", kind: "Bucket", name: "cart" }, unresolved("InvalidKind", "Unknown kind")],
     [CART, unresolved("RefNotPermitted", "Backend ref to ServiceImport shop/cart not permitted")],
     [CART, { ...noEndpoints("ServiceImport shop/cart"), observedGeneration: 1 }],
