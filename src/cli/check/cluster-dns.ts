@@ -1,6 +1,17 @@
-import { isReverseZone } from "../../model/network/reverse-zones.ts";
+import { nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
+import { isInZone, isReverseZone } from "../../model/network/reverse-zones.ts";
 import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
-import { type DnsPlan, likelyCauses, outdatedText, UPDATE_STEP } from "../../setup/cluster-dns/dns-plan.ts";
+import {
+  type DnsPlan,
+  isDiverted,
+  isWholeZone,
+  likelyCauses,
+  OVERRIDE_STEP,
+  type Override,
+  outdatedText,
+  overrideText,
+  UPDATE_STEP,
+} from "../../setup/cluster-dns/dns-plan.ts";
 import { planClusterDns, readDaemonAddress, readDnsSettings } from "../../setup/cluster-dns/forwarding.ts";
 import { listText } from "../../text/printable.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
@@ -37,13 +48,33 @@ export async function checkClusterDns(
   const { reverseRanges } = await readDnsSettings(api, namespace);
   const forwarding = forwardingOf(status);
   const hint = mayPolicyBlockDns(forwarding) ? await readPolicyHint(daemon) : undefined;
+  const imported = status?.imports.map(({ service }) => service);
   return [
     judgeClusterDns(plan, forwarding, address, commands, hint),
+    ...plan.overrides.map((override) => judgeOverride(override, imported)),
     ...outdatedFindings(plan, commands),
     ...(plan.isDnsmasqUncached ? [DNSMASQ_FINDING] : []),
     ...checkReverseRanges(reverseRanges, status?.attached ?? []),
     ...(await checkClassicKubeDns(api, viewOf(status).resolver, status?.attached ?? [])),
   ];
+}
+
+/**
+ * An override for a name that no imported service has is only information: no client loses a failover.
+ * @param imported undefined if no daemon answers
+ */
+function judgeOverride(override: Override, imported: readonly ServiceName[] | undefined): CheckFinding {
+  const isAffected = (service: ServiceName) => {
+    const full = `${nameOf(service)}.${namespaceOf(service)}.svc.${override.zone}`;
+    return override.names.some((name) => isInZone(full, name) || isInZone(name, full));
+  };
+  return {
+    ...CHECK,
+    result: isWholeZone(override) || (imported?.some(isAffected) ?? true) ? "warning" : "info",
+    message: overrideText(override),
+    details: [OVERRIDE_STEP],
+    next: "causeway docs dns",
+  };
 }
 
 /** An outdated block still forwards, so these findings do not change the exit status. */
@@ -93,8 +124,8 @@ export function judgeClusterDns(
     ...remedy,
   });
   if (plan.hasInvalidSetting) return warn(NEEDS_CORRECTION, instructions);
-  // An answered query outweighs settings that this command does not understand, unless CoreDNS has answered it itself.
-  const isProven = isVerified(forwarding) && plan.locallyAnsweredZones.length === 0;
+  // An answered query outweighs settings that this command does not understand, but none that sends the query elsewhere.
+  const isProven = isVerified(forwarding) && !isDiverted(plan);
   const isExplained = isProven && lacksNames && !missingZones.some(isReverseZone);
   if (instructions.length > 0 && !isExplained)
     return warn(
@@ -103,7 +134,7 @@ export function judgeClusterDns(
         : `found no setting that makes all DNS servers of the cluster forward ${missing} to ${address}`,
       instructions,
     );
-  if (isVerified(forwarding)) return passed(CHECK.group, CHECK.code, verifiedText(forwarding));
+  if (isProven) return passed(CHECK.group, CHECK.code, verifiedText(forwarding));
   const isSet = `the cluster's DNS server is set to forward to ${address}`;
   const failure = `${isSet}, but queries do not reach the daemon`;
   if (hint !== undefined)

@@ -1,4 +1,5 @@
 import { isInZone, reverseZonesOf } from "../../model/network/reverse-zones.ts";
+import { listText } from "../../text/printable.ts";
 import type { ConfigFile } from "./server-blocks.ts";
 
 /** What the cluster's DNS should forward, and where to. */
@@ -27,6 +28,15 @@ export interface OutdatedBlock {
   readonly isChanged: boolean;
 }
 
+/** A setting that keeps the queries for names in a zone from the daemon. */
+export interface Override {
+  readonly zone: string;
+  /** Each can also stand for the names below it. */
+  readonly names: readonly string[];
+  /** What and where it is, such as `a stub domain in ConfigMap kube-system/kube-dns`. */
+  readonly setting: string;
+}
+
 export interface DnsPlan {
   /** The zones that the configuration does not forward to the daemon before the changes. */
   readonly missingZones: readonly string[];
@@ -38,8 +48,10 @@ export interface DnsPlan {
   /** What else must be true for a correct configuration to take effect. The objects do not show whether it is. */
   readonly requirements: readonly string[];
   readonly outdatedBlocks: readonly OutdatedBlock[];
-  /** The zones that CoreDNS answers itself. Its SOA record equals the daemon's, so the daemon's check passes without forwarding. */
-  readonly locallyAnsweredZones: readonly string[];
+  /** The missing zones that a setting gives to another plugin or server. */
+  readonly divertedZones: readonly string[];
+  /** These settings stay in effect after the changes. */
+  readonly overrides: readonly Override[];
   /** Whether a setting is invalid. The DNS server may still work with its last valid settings, but only until it restarts. */
   readonly hasInvalidSetting: boolean;
   /** Whether pods query the dnsmasq of kube-dns directly, without NodeLocal DNSCache. {@link DNSMASQ_NOTICE} describes the risk. */
@@ -55,7 +67,8 @@ export const NOTHING_TO_DO: DnsPlan = {
   warnings: [],
   requirements: [],
   outdatedBlocks: [],
-  locallyAnsweredZones: [],
+  divertedZones: [],
+  overrides: [],
   hasInvalidSetting: false,
   isDnsmasqUncached: false,
 };
@@ -66,6 +79,8 @@ export const MANUAL = "see deploy/manual/reference/dns.md";
  */
 export const DNSMASQ_NOTICE =
   "with kube-dns, most lookups of a busy name can fail while one replica of the daemon is silent. NodeLocal DNSCache prevents that";
+export const OVERRIDE_STEP =
+  "Clients of these names do not fail over. Unless you intend that, remove the setting for these names";
 export const UPDATE_STEP = "In that block, replace force_tcp by prefer_udp";
 
 /** Returns a plan that asks the user to fix an invalid DNS setting. It suggests no replacement, which could lose parts of the setting. */
@@ -113,11 +128,30 @@ export function stepsOf({
   warnings,
   requirements,
   outdatedBlocks,
+  overrides,
 }: DnsPlan): readonly string[] {
   const updates = outdatedBlocks
     .filter(({ isChanged }) => !isChanged)
     .map((block) => `${outdatedText(block)}. ${UPDATE_STEP}`);
-  return [...instructions, ...warnings, ...updates, ...(changes.length > 0 ? requirements : [])];
+  const removals = overrides.map((override) => `${overrideText(override)}. ${OVERRIDE_STEP}`);
+  return [...instructions, ...removals, ...warnings, ...updates, ...(changes.length > 0 ? requirements : [])];
+}
+
+/** Whether a setting applies to the names of all services. */
+export function isWholeZone({ zone, names }: Pick<Override, "zone" | "names">): boolean {
+  return names.includes(zone) || names.includes(`svc.${zone}`);
+}
+
+/**
+ * Whether a setting gives a zone to another plugin or server. The daemon's check can pass all the same, because the SOA record of
+ * CoreDNS equals the daemon's.
+ */
+export function isDiverted({ divertedZones, overrides }: DnsPlan): boolean {
+  return divertedZones.length > 0 || overrides.some(isWholeZone);
+}
+
+export function overrideText({ names, setting }: Override): string {
+  return `Queries for ${listText(names)} do not reach the daemon, because of ${setting}`;
 }
 
 export function outdatedText({ place }: OutdatedBlock): string {

@@ -3,6 +3,7 @@ import { argumentsOf, named } from "./corefile.ts";
 import {
   type DnsChange,
   type DnsPlan,
+  isWholeZone,
   MANUAL,
   NOTHING_TO_DO,
   separateReverseZones,
@@ -37,7 +38,7 @@ import {
   upstreamsOf,
 } from "./server-blocks.ts";
 import { applyEdits, type Edit } from "./text-edits.ts";
-import { claimInstruction, findClaim, isAnsweredLocally } from "./zone-claims.ts";
+import { claimInstruction, findClaims, findOverrides } from "./zone-claims.ts";
 
 interface FileEdit extends Edit {
   readonly file: ConfigFile;
@@ -73,13 +74,22 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
   // CoreDNS does not start with a second block for a zone and port.
   const hasOtherBlock = (zone: string) =>
     others.some(({ addresses }) => addresses.some((each) => each.port === port && each.zone === zone));
+  const destination = { zones: wanted.zones, servers: [wanted.address] };
   // A zone that Causeway's block has already stays there.
-  const claims = wanted.zones
+  const allClaims = wanted.zones
     .filter((zone) => !own.some(({ addresses }) => addresses.some((each) => each.zone === zone)))
     .filter((zone) => !hasOtherBlock(zone))
-    .flatMap((zone) => findClaim(servingBlock(others, zone), zone, wanted.address) ?? []);
-  const isClaimed = (zone: string) => claims.some((claim) => claim.zone === zone);
-  const missingZones = allZones.filter((zone) => isClaimed(zone) || !isForwarded(configuration.blocks, zone));
+    .flatMap((zone) => findClaims(servingBlock(others, zone), zone, destination));
+  const isClaimed = (zone: string) => allClaims.some((claim) => claim.zone === zone);
+  // If the block forwards the rest of the zone, a claim to some names is only an override.
+  const claims = allClaims.filter((claim) => isWholeZone(claim) || !isForwarded(others, claim.zone));
+  const isBlocked = (zone: string) => hasOtherBlock(zone) && !isForwarded(others, zone);
+  const divertedZones = wanted.zones.filter(
+    (zone) => isBlocked(zone) || claims.some((claim) => claim.zone === zone),
+  );
+  const missingZones = allZones.filter(
+    (zone) => divertedZones.includes(zone) || !isForwarded(configuration.blocks, zone),
+  );
   // A tag with another major version is a vendor's own number.
   const version = /:v?(1\.\d+\.\d+)/.exec(server.image)?.[1] ?? OLDEST_VERSION;
   if (isBefore(version, OLDEST_VERSION)) {
@@ -96,8 +106,8 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
   const template = templateFor(isGardener(main.file.configMap) ? OLDEST_VERSION : version);
   const block = { template, zones, port, binds: named(main.directives, "bind"), address: wanted.address };
   const changes = toChanges(editBlocks(own, block, target));
-  const conflicts = [...wanted.zones.flatMap((zone) => [zone, `svc.${zone}`]), ...separate.zones]
-    .filter((zone) => hasOtherBlock(zone) && !isForwarded(others, zone))
+  const conflicts = [...wanted.zones, ...separate.zones]
+    .filter(isBlocked)
     .map(
       (zone) =>
         `CoreDNS has another server block for ${zone}. Make it forward to ${wanted.address}: ${MANUAL}`,
@@ -109,9 +119,10 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
     missingZones,
     changes,
     instructions: [...conflicts, ...claims.map(claimInstruction), ...separate.instructions],
-    locallyAnsweredZones: wanted.zones
-      .filter((zone) => missingZones.includes(zone) && !zones.includes(zone))
-      .filter((zone) => isAnsweredLocally(servingBlock(others, zone), zone)),
+    divertedZones,
+    overrides: findOverrides(listeningWith(main, configuration.blocks), port, destination).filter(
+      ({ zone }) => !divertedZones.includes(zone),
+    ),
     warnings: changes.flatMap((change) => revertWarnings(change, block, isKubespray, configuration.userFile)),
     requirements: [
       ...reloadRequirements(server, configuration, main, wanted),

@@ -1,9 +1,11 @@
 /** Decides what makes the cluster's DNS forward the zones to the daemon. */
+import { isInZone } from "../../model/network/reverse-zones.ts";
 import { CorefileError, named } from "./corefile.ts";
 import {
   type DnsPlan,
   MANUAL,
   NOTHING_TO_DO,
+  type Override,
   planCorrection,
   separateReverseZones,
   type Wanted,
@@ -36,10 +38,12 @@ import {
   parseKubeDnsSettings,
   type StubDomains,
 } from "./stub-domains.ts";
+import { type Destination, findOverrides } from "./zone-claims.ts";
 
 /** NodeLocal DNSCache replaces this word by the address of the cluster's DNS server. */
 const CLUSTER_DNS_PLACEHOLDER = "__PILLAR__CLUSTER__DNS__";
 const CACHE = "NodeLocal DNSCache";
+const STUB_DOMAIN = `a stub domain in ${KUBE_DNS_CONFIG_MAP}`;
 
 export function planDns(dns: ClusterDns, wanted: Wanted): DnsPlan {
   const { cache } = dns;
@@ -54,6 +58,8 @@ export function planDns(dns: ClusterDns, wanted: Wanted): DnsPlan {
     instructions: [...server.instructions, ...forCache.instructions],
     warnings: [...server.warnings, ...localDnsWarnings(dns.unknownResolver, wanted.zones)],
     outdatedBlocks: [...server.outdatedBlocks, ...forCache.outdatedBlocks],
+    divertedZones: [...server.divertedZones, ...forCache.divertedZones],
+    overrides: [...server.overrides, ...forCache.overrides],
     hasInvalidSetting: server.hasInvalidSetting || forCache.hasInvalidSetting,
     isDnsmasqUncached: isDnsmasqUncached(dns),
     unknownResolver: dns.unknownResolver,
@@ -79,17 +85,23 @@ function planServer({ server, cache }: ClusterDns, kubeDns: KubeDnsSettings, wan
       // If NodeLocal DNSCache is installed, name it in the instruction, because it validates the ConfigMap more strictly than kube-dns.
       if (kubeDns.kind === "invalid")
         return planInvalidConfigMap(cache ? CACHE : "kube-dns", kubeDns.fault, wanted);
-      return planEntries(forwardedBy(kubeDns.stubDomains), wanted, (zones) =>
+      return planEntries(forwardedBy(kubeDns.stubDomains), STUB_DOMAIN, wanted, (zones) =>
         stubDomainsInstruction("kube-dns", kubeDns.stubDomains, zones, address),
       );
     case "OpenShift":
-      return planEntries(readOpenShiftServers(server.operator), wanted, (_, zones) => {
-        const all = JSON.stringify(planOpenShiftServers(server.operator, zones, address));
-        return `OpenShift: set ${OPENSHIFT_SERVERS} to this:\n${all}`;
-      });
+      return planEntries(
+        readOpenShiftServers(server.operator),
+        `an entry of ${OPENSHIFT_SERVERS}`,
+        wanted,
+        (_, zones) => {
+          const all = JSON.stringify(planOpenShiftServers(server.operator, zones, address));
+          return `OpenShift: set ${OPENSHIFT_SERVERS} to this:\n${all}`;
+        },
+      );
     case "unknown":
       return planEntries(
         new Map(),
+        "",
         wanted,
         (zones) =>
           `The DNS server of this cluster is unknown. Make it forward ${zones.join(", ")} to ${address}: ${MANUAL}`,
@@ -97,9 +109,13 @@ function planServer({ server, cache }: ClusterDns, kubeDns: KubeDnsSettings, wan
   }
 }
 
-/** Plans for a server that only the user can change. */
+/**
+ * Plans for a server that only the user can change.
+ * @param setting what and where an entry of `forwarded` is
+ */
 function planEntries(
   forwarded: Forwarded,
+  setting: string,
   wanted: Wanted,
   instruct: (missing: readonly string[], all: readonly string[]) => string,
 ): DnsPlan {
@@ -110,7 +126,23 @@ function planEntries(
     ...NOTHING_TO_DO,
     missingZones: [...missing, ...separate.refusedZones],
     instructions: [...(missing.length > 0 ? [instruct(missing, all)] : []), ...separate.instructions],
+    divertedZones: wanted.zones.filter((zone) => missing.includes(zone) && forwarded.has(zone)),
+    overrides: findOverridingEntries(forwarded, setting, { zones: wanted.zones, servers: [wanted.address] }),
   };
+}
+
+/** The entry with the longest matching zone gets a query. */
+function findOverridingEntries(
+  forwarded: Forwarded,
+  setting: string,
+  { zones, servers }: Destination,
+): readonly Override[] {
+  const elsewhere = [...forwarded]
+    .filter(([name, upstreams]) => !zones.includes(name) && !upstreams.some((each) => servers.includes(each)))
+    .map(([name]) => name);
+  return zones.flatMap((zone) =>
+    elsewhere.filter((name) => isInZone(name, zone)).map((name) => ({ zone, names: [name], setting })),
+  );
 }
 
 function stubDomainsInstruction(
@@ -162,8 +194,8 @@ function planCacheZones(
       (zone) =>
         `${CACHE}: remove the block for ${zone} from ${subject}. With the stub domain as well, the cache does not start`,
     );
-  const leadsToDaemon = (upstream: string) =>
-    [wanted.address, CLUSTER_DNS_PLACEHOLDER, ...dns.serviceAddresses].includes(upstream);
+  const servers = [wanted.address, CLUSTER_DNS_PLACEHOLDER, ...dns.serviceAddresses];
+  const leadsToDaemon = (upstream: string) => servers.includes(upstream);
   const missingZones = zones.filter(
     (zone) =>
       !isStubDomain(zone) && !upstreamsOf(findServingBlock(blocks, zone, port), zone).some(leadsToDaemon),
@@ -190,9 +222,24 @@ function planCacheZones(
   const outdatedBlocks = findOwnBlocks(blocks, wanted.zones, wanted.address)
     .filter(isOutdated)
     .map(({ file }) => ({ place: showConfigMap(file.configMap), isChanged: false }));
+  const destination = { zones: wanted.zones, servers };
+  // The block of a stub domain takes its zone from the wider blocks.
+  const reached = blocks.filter(({ addresses }) =>
+    addresses.some(({ zone: name }) =>
+      wanted.zones.some((zone) => !isStubDomain(zone) || isInZone(name, zone)),
+    ),
+  );
+  const ownStubDomains = dns.server.kind === "kube-dns" ? new Map() : forwardedBy(stubDomains);
   return {
     ...NOTHING_TO_DO,
     missingZones: [...missingZones, ...staleZones],
+    divertedZones: [...missingZones.filter(hasBlock), ...staleZones].filter((zone) =>
+      wanted.zones.includes(zone),
+    ),
+    overrides: [
+      ...findOverrides(reached, port, destination),
+      ...findOverridingEntries(ownStubDomains, STUB_DOMAIN, destination),
+    ],
     instructions: [...duplicates, ...corrected, ...misdirected, ...added],
     outdatedBlocks,
   };

@@ -37,6 +37,8 @@ export interface ConfigSource {
 export interface Directive extends Statement {
   /** As it is written. */
   readonly source: string;
+  /** For `hosts`, the text of its file, if that comes from a ConfigMap. */
+  readonly hostsFile?: string;
 }
 
 export interface ServerBlock {
@@ -112,9 +114,16 @@ export function upstreamsOf(
   block: Pick<ServerBlock, "directives"> | undefined,
   zone: string,
 ): readonly string[] {
-  const forwards = named(block?.directives ?? [], "forward").map(argumentsOf);
-  const [, ...upstreams] = forwards.find(([from = ""]) => isInZone(zone, zonesOf(from)[0] ?? "")) ?? [];
-  return upstreams.map(hostOfUpstream);
+  const covers = (zones: readonly string[]) => zones.some((each) => isInZone(zone, each));
+  const forward = named(block?.directives ?? [], "forward").find(
+    (each) => covers(zonesOf(argumentsOf(each)[0] ?? "").slice(0, 1)) && !covers(exceptionsOf(each)),
+  );
+  return forward ? argumentsOf(forward).slice(1).map(hostOfUpstream) : [];
+}
+
+/** Returns the zones that a `forward` leaves to the next one. */
+export function exceptionsOf(forward: Statement): readonly string[] {
+  return named(forward.body, "except").flatMap(argumentsOf).flatMap(zonesOf);
 }
 
 /** Removes the default scheme and port. */
@@ -172,8 +181,12 @@ class Reader {
 
   #expand(text: string, statements: readonly Statement[]): readonly Directive[] {
     return statements.flatMap((statement) => {
-      if (nameOf(statement) !== "import")
-        return [{ ...statement, source: text.slice(statement.start, statement.end) }];
+      const directive = { ...statement, source: text.slice(statement.start, statement.end) };
+      if (nameOf(statement) === "hosts") {
+        const files = findFiles(this.#source.mounts, argumentsOf(statement)[0] ?? "");
+        return [{ ...directive, hostsFile: files.map(textOf).join("\n") }];
+      }
+      if (nameOf(statement) !== "import") return [directive];
       const files = this.#import(statement, this.#directivePatterns).map(textOf);
       const snippet = this.#snippets.get(argumentsOf(statement)[0] ?? "");
       if (snippet !== undefined) return this.#expand(snippet.text, snippet.body);

@@ -45,16 +45,60 @@ for (const [directives, removed] of [
   ["grpc clusterset.local 192.0.2.99", WHOLE],
   ["route53 clusterset.local.:Z1 corp.example.:Z2", "the zone from it"],
   ["azure group:clusterset.local", WHOLE],
+  ["rewrite name suffix .svc.clusterset.local .svc.cluster.local answer auto", WHOLE],
+  ["rewrite stop {\nname regex (.*)\\.clusterset\\.local\\.$ {1}.cluster.local\n}", WHOLE],
+  [`${TO_DAEMON} {\nexcept svc.clusterset.local\n}`, "that exception"],
 ] as const)
   test(`install reports a conflict, and leaves the zone to ${JSON.stringify(directives)}`, async (t) => {
     const east = withDirectives(t, directives);
     const before = corefileOf(east);
-    const conflict = `! CoreDNS already serves clusterset.local with "${directives.split(" ")[0]} … remove ${removed}, and repeat …`;
+    const conflict = `! CoreDNS already serves …clusterset.local with "${directives.split(" ")[0]} … remove ${removed}, and repeat …`;
     await east.expect(INSTALL, 0, "…", conflict, "…");
     assert.equal(corefileOf(east), before);
   });
 
+const CART = "cart.shop.svc.clusterset.local";
+
+for (const [directives, name, removed] of [
+  [`hosts {\n192.0.2.7 db.corp ${CART}\nfallthrough\n}`, CART, "their entries"],
+  [`template IN A ${CART}`, CART, WHOLE],
+  ['template IN A . {\nmatch "^cart[.]shop[.]svc[.]clusterset[.]local[.]$"\n}', CART, WHOLE],
+  [`rewrite name ${CART} cart.shop.svc.cluster.local`, CART, WHOLE],
+  [
+    "forward corp.example 192.0.2.98\nforward shop.svc.clusterset.local 192.0.2.99",
+    "shop.svc.clusterset.local",
+    WHOLE,
+  ],
+] as const)
+  test(`install adds no block that would end the names of ${JSON.stringify(directives)}`, async (t) => {
+    const east = withDirectives(t, directives);
+    const before = corefileOf(east);
+    const conflict = `! CoreDNS already serves ${name} with … remove ${removed}, or else serve only ${name} from another server block, …`;
+    await east.expect(INSTALL, 0, "…", conflict, "…");
+    assert.equal(corefileOf(east), before);
+  });
+
+test("install adds its block once such a name has a server block of its own, and names that block", async (t) => {
+  const east = withDirectives(t, "errors");
+  const own = `${CART}:53 {\nhosts {\n192.0.2.7 ${CART}\n}\n}\n`;
+  east.put(COREDNS, { data: { Corefile: corefileOf(east) + own } });
+  await east.expect(
+    INSTALL,
+    0,
+    "…",
+    `! Queries for ${CART} do not reach the daemon, because of a server block …`,
+    "…",
+  );
+  assert.ok(corefileOf(east).includes(own) && corefileOf(east).includes("BEGIN causeway"));
+});
+
 for (const [directives, isAdded] of [
+  [`rewrite name cart.corp ${CART}`, true],
+  [`rewrite name old.shop.svc.clusterset.local ${CART}\n${TO_DAEMON}`, false],
+  [`hosts /etc/hosts corp.example {\n192.0.2.7 ${CART}\n}`, true],
+  ["hosts {\n192.0.2.7 myclusterset.local\n}", true],
+  [`forward . 192.0.2.99 {\nexcept clusterset.local\n}\n${TO_DAEMON}`, false],
+  [`${TO_DAEMON}\nforward ${CART} 192.0.2.99`, false],
   ["hosts {\nfallthrough\n}", true],
   ["template IN A corp.example", true],
   ["file clusterset.local corp.example", true],

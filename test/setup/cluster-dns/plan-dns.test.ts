@@ -173,7 +173,7 @@ test("planClusterDns reports a block that takes the names of all services from t
   const other = "svc.clusterset.local {\n    forward . 10.96.0.5\n}\n";
   assert.match(
     await stepsFor(coreDns(mainBlock() + other)),
-    /another server block for svc\.clusterset\.local/,
+    /Queries for svc\.clusterset\.local do not reach the daemon, because of a server block/,
   );
 });
 
