@@ -163,3 +163,49 @@ test("another plugin keeps the zone after install, until the printed step is tak
   await using _ = await startCoreDns(filesOf(cluster, "coredns"), server);
   await assertForwards(server);
 });
+
+test("a name that the main block serves survives install, and also the printed alternative", async () => {
+  const server = { host: "127.0.0.1", port: 53 };
+  const name = `legacy.shop.svc.${ZONE}`;
+  const hosts = `hosts /dev/null {\n10.9.9.9 ${name}\nfallthrough\n}`;
+  const cluster = new DnsObjects(coreDns(mainBlock(".:53", hosts)));
+  const query = { server, transport: "udp", name, type: "A", timeoutMs: 30_000 } as const;
+  const { instructions } = await cluster.install();
+  await using _daemon = await startDaemon();
+  {
+    await using _ = await startCoreDns(filesOf(cluster, "coredns"), server);
+    assert.equal((await queryDns(query)).answers[0]?.address, "10.9.9.9");
+  }
+  assert.ok(instructions.join().includes(`serve only ${name} from another server block`));
+  cluster.filesOf("coredns").Corefile = `${mainBlock()}${name}:53 {\n${hosts}\n}\n`;
+  await cluster.install();
+  await using _ = await startCoreDns(filesOf(cluster, "coredns"), server);
+  await assertForwards(server);
+  assert.equal((await queryDns(query)).answers[0]?.address, "10.9.9.9");
+});
+
+test("the plan has an override exactly if CoreDNS does not give the daemon's answer", async () => {
+  const server = { host: "127.0.0.1", port: 53 };
+  const hosts = `hosts /dev/null {\n10.9.9.9 ${CART}\nfallthrough\n}`;
+  const toDaemon = `forward . ${DAEMON}`;
+  await using _daemon = await startDaemon();
+  for (const blocks of [
+    `${ZONE} {\n${toDaemon}\n}\nshop.svc.${ZONE} {\n${hosts}\n}`,
+    `${ZONE} {\n${toDaemon}\n}\nshop.svc.${ZONE} {\n${toDaemon}\n}`,
+    `${ZONE} {\n${toDaemon}\n${hosts}\n}`,
+    `${ZONE} {\n${toDaemon} {\nexcept ${CART}\n}\n}`,
+    `${ZONE} {\n${toDaemon}\nforward ${CART} 127.0.0.1:9\n}`,
+  ]) {
+    const cluster = new DnsObjects(coreDns(`${mainBlock()}${blocks}\n`));
+    const { overrides } = await cluster.plan();
+    await using _ = await startCoreDns(filesOf(cluster, "coredns"), server);
+    const { answers } = await queryDns({
+      server,
+      transport: "udp",
+      name: CART,
+      type: "A",
+      timeoutMs: 30_000,
+    });
+    assert.equal(overrides.length, answers[0]?.address === "10.1.2.3" ? 0 : 1, blocks);
+  }
+});
