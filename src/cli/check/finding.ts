@@ -7,7 +7,7 @@ import {
   sourcesText,
 } from "../common/equal-results.ts";
 import { type Health, worstOf } from "../common/health.ts";
-import type { Line } from "../common/printer.ts";
+import type { TextLine } from "../common/printer.ts";
 import { MARKS, shorten } from "../common/text.ts";
 
 /** A command to suggest to the user: `repair` fixes the problem. If no command can fix it, `next` helps to find the cause. */
@@ -60,7 +60,7 @@ interface Findings {
 type Reported = Result & { readonly finding: CheckFinding };
 
 /** Prints equal findings about several objects once, unless `isWide` is set. */
-export function findingLines(findings: readonly CheckFinding[], isWide: boolean): readonly Line[] {
+export function findingLines(findings: readonly CheckFinding[], isWide: boolean): readonly TextLine[] {
   return mergedFindingLines([{ source: "", findings }], 1, isWide);
 }
 
@@ -72,7 +72,7 @@ export function mergedFindingLines(
   reports: readonly Findings[],
   sourceCount: number,
   isWide = false,
-): readonly Line[] {
+): readonly TextLine[] {
   const all = reports.flatMap(({ source, findings }) =>
     findings.map((finding) => reportedBy(source, finding)),
   );
@@ -103,7 +103,7 @@ function reportedBy(source: string, finding: CheckFinding): Reported {
   return { source, finding, object: result === "ok" || result === "info" ? code : text, text };
 }
 
-function linesOf(group: ResultGroup<Reported>, sourceCount: number): readonly Line[] {
+function linesOf(group: ResultGroup<Reported>, sourceCount: number): readonly TextLine[] {
   const [{ finding, text }] = group;
   const { code, object, details = [], runbook } = finding;
   const message = object === undefined ? finding.message : `${describeObjects(code, group)}: ${text}`;

@@ -3,14 +3,15 @@ import { fields, items, text } from "../../text/json.ts";
 import { escapeText, UNSAFE_CHARACTERS } from "../../text/printable.ts";
 import { escapeLines, toJson } from "../../text/safe-text.ts";
 import { print, screen, terminal } from "../output.ts";
-import { wrapLine } from "./layout.ts";
+import { fitTable, type Table, wrapLine } from "./layout.ts";
 import { MARKS } from "./text.ts";
 
 export const FORMATS = ["table", "wide", "json", "yaml"] as const;
 export type Format = (typeof FORMATS)[number];
 
 /** A `verbatim` line is a part of a file for the user to copy. It is escaped too, but never wrapped. */
-export type Line = string | { readonly verbatim: string };
+export type TextLine = string | { readonly verbatim: string };
+export type Line = TextLine | Table;
 
 const COLOURS = new Map<string, "green" | "yellow" | "red" | "magenta">([
   [MARKS.ok, "green"],
@@ -109,11 +110,13 @@ export class Printer {
 function writeLines(method: "log" | "error", lines: readonly Line[]): void {
   const stream = method === "log" ? process.stdout : process.stderr;
   const colour = (mark: string) => styleText(COLOURS.get(mark)!, mark, { stream });
-  const fitted = lines.flatMap((line) =>
-    typeof line === "string"
-      ? wrapLine(escapeText(line), screen.widthOf(stream))
-      : escapeText(line.verbatim.replaceAll("\t", "    ").trimEnd()),
-  );
+  const width = screen.widthOf(stream);
+  const fitted = lines.flatMap((line) => {
+    if (typeof line === "string") return wrapLine(escapeText(line), width);
+    return "rows" in line
+      ? fitTable(line, width)
+      : escapeText(line.verbatim.replaceAll("\t", "    ").trimEnd());
+  });
   if (fitted.length > 0) terminal[method](fitted.map((line) => line.replace(MARK, colour)).join("\n"));
 }
 

@@ -2,8 +2,6 @@ import type { Severity } from "../../model/problems.ts";
 import { shellWord } from "../../text/shell-word.ts";
 import type { Health } from "./health.ts";
 
-export { durationText } from "../../runtime/format-time.ts";
-
 export const MARKS: Readonly<Record<Health, string>> = { ok: "✓", warning: "!", critical: "✗", unknown: "?" };
 
 export function markOf({ severity }: { readonly severity: Severity }): string {

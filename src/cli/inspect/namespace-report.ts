@@ -2,8 +2,8 @@ import type { Condition } from "../../kubernetes/objects/types.ts";
 import { isServiceName, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { isProblemCode, kindOf, PROBLEMS, type Severity } from "../../model/problems.ts";
 import { type Health, healthOf, worstOf } from "../common/health.ts";
-import { fitTable } from "../common/layout.ts";
 import { withServiceSuggestion } from "../common/names.ts";
+import type { Line } from "../common/printer.ts";
 import type { Session } from "../common/session.ts";
 import { countText, MARKS, markOf, shorten } from "../common/text.ts";
 import type { Kubectl } from "../kubectl.ts";
@@ -147,7 +147,7 @@ function attachedProblems({ name: object, endpoints }: AttachedView): readonly O
     : [];
 }
 
-function attachedRows({ attachedServices = [] }: NamespaceReport): readonly string[] {
+function attachedRows({ attachedServices = [] }: NamespaceReport): readonly Line[] {
   const rows = attachedServices.map((view) => {
     const clustersWith = (wanted: EndpointView["state"]) =>
       [
@@ -159,7 +159,7 @@ function attachedRows({ attachedServices = [] }: NamespaceReport): readonly stri
   });
   return rows.length === 0
     ? []
-    : ["", ...fitTable([["ATTACHED SERVICE", "IMPORT", "READY", "RESERVE"], ...rows], "  ")];
+    : ["", { rows: [["ATTACHED SERVICE", "IMPORT", "READY", "RESERVE"], ...rows], indent: "  " }];
 }
 
 function exportProblems(view: ObjectView): readonly ObjectProblem[] {
@@ -216,7 +216,7 @@ function problemsOf(
   });
 }
 
-export function namespaceLines(report: InContext, session: Session): readonly string[] {
+export function namespaceLines(report: InContext, session: Session): readonly Line[] {
   const { context, namespace, health, serviceExports, serviceImports } = report;
   const exported = serviceExports.filter((view) => conditionOf(view, "Ready")?.status === "True");
   const exportRows = serviceExports.map((view) => [view.name, messageOf(view, "Imported")]);
@@ -229,16 +229,16 @@ export function namespaceLines(report: InContext, session: Session): readonly st
   return [
     `${MARKS[health]} ${context}, namespace ${namespace}: ${countText(exported.length, "service")} exported, ${serviceImports.length} imported`,
     ...problemLines(report, session),
-    ...(exportRows.length === 0 ? [] : ["", ...fitTable([["EXPORT", "STATE"], ...exportRows], "  ")]),
+    ...(exportRows.length === 0 ? [] : ["", { rows: [["EXPORT", "STATE"], ...exportRows], indent: "  " }]),
     ...(importRows.length === 0
       ? []
-      : ["", ...fitTable([["IMPORT", "TYPE", "IP", "STATE"], ...importRows], "  ")]),
+      : ["", { rows: [["IMPORT", "TYPE", "IP", "STATE"], ...importRows], indent: "  " }]),
     ...attachedRows(report),
     ...sourceLines(report, session),
   ];
 }
 
-export function serviceLines(report: InContext, service: ServiceName, session: Session): readonly string[] {
+export function serviceLines(report: InContext, service: ServiceName, session: Session): readonly Line[] {
   const { context, health, endpoints = [] } = report;
   const [imported] = report.serviceImports;
   const address =
@@ -260,7 +260,7 @@ export function serviceLines(report: InContext, service: ServiceName, session: S
     ...results.flatMap(({ message }) =>
       message === "" || report.problems.some((problem) => problem.message === message) ? [] : `  ${message}`,
     ),
-    ...(rows.length === 0 ? [] : ["", ...fitTable([["CLUSTER", "ENDPOINT", "STATE"], ...rows], "  ")]),
+    ...(rows.length === 0 ? [] : ["", { rows: [["CLUSTER", "ENDPOINT", "STATE"], ...rows], indent: "  " }]),
     ...attachedRows(report),
     ...sourceLines(report, session),
   ];

@@ -8,6 +8,7 @@ import { fitTable } from "../common/layout.ts";
 import { findCertificatePods, findReplicas, podStateText } from "../common/replicas.ts";
 import type { Session } from "../common/session.ts";
 import { countText, nextLines } from "../common/text.ts";
+import { screen } from "../output.ts";
 import { warningLines } from "./configure-dns.ts";
 import { API_NOT_CHECKED, API_SUSPICION, findPodsWithoutApi, policyStep } from "./policy-hints.ts";
 
@@ -57,7 +58,12 @@ export async function waitForDaemon(session: Session, daemon: DaemonClient): Pro
   );
   throw new CommandError("API_UNAVAILABLE", `✗ The daemon is not ready. ${state}`, [
     ...failures.filter(lacksCertificate).map((failure) => `! ${failure}`),
-    ...(pods?.length ? fitTable([POD_COLUMNS, ...pods.map((row) => row.slice(0, POD_COLUMNS.length))]) : []),
+    ...(pods?.length
+      ? fitTable(
+          { rows: [POD_COLUMNS, ...pods.map((row) => row.slice(0, POD_COLUMNS.length))] },
+          screen.widthOf(process.stderr),
+        )
+      : []),
     ...nextLines(
       "find the cause, and repeat the command",
       session.suggestKubectl(context, `--namespace=${namespace}`, "get", "events"),

@@ -6,7 +6,6 @@ import type { KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
 import { parseChoices, parseNamespace } from "../common/flags.ts";
-import { fitTable } from "../common/layout.ts";
 import { whyNoNamespace } from "../common/names.ts";
 import type { Session } from "../common/session.ts";
 import { countText, MARKS } from "../common/text.ts";
@@ -209,7 +208,7 @@ async function runTests(
         : await runTest(session, test, running);
     const ofPods = await Promise.all(running.map((from) => testPodSets(session, test, from, podSets)));
     const results = [...ofServices, ...ofPods.flat()];
-    session.output.progress(test, ...fitTable(results.map(caseRow), "  "));
+    session.output.progress(test, { rows: results.map(caseRow), indent: "  " });
     cases.push(...results);
   }
   if (nodes === undefined) return cases;
@@ -229,7 +228,7 @@ async function runTests(
     running.map((from, at) => testNodes(session, from, nodes[at]!, repeat)),
   );
   session.signal.throwIfAborted();
-  session.output.progress(...fitTable(byCluster.flatMap(nodeRows), "  "));
+  session.output.progress({ rows: byCluster.flatMap(nodeRows), indent: "  " });
   return [...cases, ...byCluster.flat()];
 }
 

@@ -49,7 +49,12 @@ test("fitTable continues with a further table that repeats the first column", ()
     ["NAME", "AAAA", "BBBB"],
     ["x", "1", "2"],
   ];
-  assert.deepEqual(fitTable(rows, "", 12), ["NAME  AAAA", "x     1", "", "NAME  BBBB", "x     2"]);
+  assert.deepEqual(fitTable({ rows }, 12), ["NAME  AAAA", "x     1", "", "NAME  BBBB", "x     2"]);
+});
+
+test("fitTable wraps a cell below its column, also if the cell has a gap of two spaces", () => {
+  const rows = [["east", `! a  ${"word ".repeat(7)}end`]];
+  assert.deepEqual(fitTable({ rows }, 40), [`east  ! a  ${"word ".repeat(5)}word`, "        word end"]);
 });
 
 test("the help lists every command for users once, by task, and hides those that only Causeway runs", async () => {

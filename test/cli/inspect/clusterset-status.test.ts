@@ -35,6 +35,8 @@ test("clustersetLines suggests a promotion once, with the contexts of all member
     },
     new Printer("table"),
   );
-  const text = clustersetLines(reports, reports, session).join("\n");
+  const text = clustersetLines(reports, reports, session)
+    .filter((line) => typeof line === "string")
+    .join("\n");
   assert.deepEqual(text.match(/promote .*/g), ["promote shop/db --to west --contexts prod-north,prod-west"]);
 });
