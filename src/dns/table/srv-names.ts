@@ -17,7 +17,7 @@ const MAX_GLUE_TARGETS = 64;
 
 /** The named ports of an endpoint. Most endpoints share one such object. */
 interface SrvPorts {
-  /** Each number once. Two ports can have one number, as DNS has for TCP and UDP. */
+  /** The distinct port numbers. Two ports can have one number, as DNS has for TCP and UDP. */
   readonly numbers: readonly number[];
   /** The numbers at each name `_port._protocol`. */
   readonly byName: ReadonlyMap<string, readonly number[]>;

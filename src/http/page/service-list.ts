@@ -148,7 +148,7 @@ function showRow(
   };
 }
 
-/** A change that only drains explain is planned, as in the history. */
+/** A change counts as planned if drains are its only cause, as in the history. */
 function levelOf({ state, exporters, notWrittenIn }: ServiceRow): Level {
   if (state === "noEndpoints" || state === "failing") return "critical";
   if (state === "normal") return "ok";

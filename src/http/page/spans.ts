@@ -13,7 +13,7 @@ const OUTAGES: ReadonlySet<string> = new Set<ProblemCode>([
   "ImportWithdrawn",
 ]);
 
-/** More services share one lane, if the same has happened to all of them. */
+/** If more than this number of services have equal spans, they share one lane. */
 const MAX_SINGLE_SERVICES = 3;
 
 export interface Period {

@@ -91,7 +91,7 @@ export function readClusterStates({
     ],
     broken: [
       ...peers.flatMap(({ cluster, path }) => (path.state === "broken" ? cluster : [])),
-      // Only the problems have a path that another replica has lost.
+      // If only another replica has lost a path, it is listed in `problems`, but not in `peers`.
       ...problems.flatMap(({ code, object }) => (code === "PathBroken" ? object : [])),
     ],
     hasWriteOutage: findWriteOutage(problems) !== undefined,

@@ -89,7 +89,7 @@ function storedPort({ name, protocol, port, appProtocol }: Port): object {
   return { name, protocol, port, appProtocol };
 }
 
-/** Has no name, because an import can rename a port. */
+/** The key omits the port's name, because an import can rename a port. */
 function portKey({ protocol, port }: EndpointPort): string {
   return `${protocol}/${port}`;
 }
