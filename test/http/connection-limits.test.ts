@@ -109,6 +109,7 @@ test("serveHttp answers probes while another client exceeds the limits", async (
       history: () => undefined,
       trace: () => undefined,
       whyNotImported: () => "",
+      refusedExports: none,
       known: () => ({ cluster: new Set(), region: new Set(), zone: new Set() }),
       whatIf: async () => undefined,
       whatIfPaused: async () => undefined,

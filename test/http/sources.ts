@@ -18,6 +18,7 @@ export function sources(overrides: Partial<HttpSources> = {}): HttpSources {
     lookUpName: () => undefined,
     history: () => undefined,
     trace: () => undefined,
+    refusedExports: () => [],
     whyNotImported: (service) => `No cluster exports a service ${service}`,
     known: () => ({
       cluster: new Set(["west", "east"]),

@@ -5,7 +5,12 @@ import { forecastOf } from "../../resolve/forecast/forecast.ts";
 import { toBindAddress } from "../bind-address.ts";
 import type { DaemonContext } from "../context.ts";
 import { gatherCounters } from "../facts/counter-facts.ts";
-import { explainService, whyNotImported, whyUnwritten } from "../facts/explain-service.ts";
+import {
+  explainService,
+  listRefusedExports,
+  whyNotImported,
+  whyUnwritten,
+} from "../facts/explain-service.ts";
 import { findReadinessNotes, findReasonsNotReady } from "../facts/readiness.ts";
 import type { Started } from "../facts/started.ts";
 import { gatherGauges, gatherStatus, listOwnProblems } from "../facts/status-facts.ts";
@@ -34,6 +39,7 @@ export async function openHttp(
       explain: (service) => explainService(started, service),
       lookUpName: (service, prefix) => started.dns?.server.lookUp(service, prefix),
       whyNotImported: (service) => whyNotImported(started, service),
+      refusedExports: (service) => listRefusedExports(started, service),
       trace: (service) => started.pipeline?.changes.traceOf(service),
       history: (query) => started.history?.report(query),
       known: () =>

@@ -4,9 +4,11 @@ import { listRefusals } from "../../../src/cli/inspect/explain-members.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import { nextStepOf } from "../../../src/problems/next-step.ts";
 import { problemOf } from "../../../src/problems/problem.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { fakeCluster } from "../common/fake-cluster.ts";
 
 const SERVICE = parseServiceName("billing/api");
-const REFUSED = "north exports it, but is not allowed to export here: namespace billing is not granted";
+const REFUSED = [{ cluster: "north", reason: "NamespaceNotGranted" }] as const;
 const grant = { field: "namespaces", inEffect: ["shop"], missing: "archive" } as const;
 const unused = problemOf("UnusedNamespaceNotGranted", "north", "", { grant });
 
@@ -21,3 +23,22 @@ test("explain names one refusal for a member that has both used and unused names
   const codes = listRefusals({ problems }, SERVICE, REFUSED).map(({ code }) => code);
   assert.deepEqual(codes, ["NamespaceNotGranted"]);
 });
+
+for (const [daemon, sentence, refused] of [
+  ["sends reasons", "north is refused", REFUSED],
+  [
+    "sends only sentences, as 0.13.0 does",
+    "north exports it, but is not allowed to in this cluster: no grant",
+    [],
+  ],
+] as const)
+  test(`explain lists the refused exports of a daemon that ${daemon}`, async () => {
+    await using _ = await fakeCluster({
+      leader: { whyNotImported: () => sentence, refusedExports: () => refused },
+    });
+    await expectCommand(
+      "explain billing/api -o json",
+      2,
+      /"refusedExports": \[\s+\{\s+"cluster": "north",\s+"reason": "NamespaceNotGranted"/,
+    );
+  });
