@@ -42,7 +42,7 @@ test("the timeline of ui shows a power loss while it lasts, and after its end", 
     .getByRole("img", { name: /no working endpoint.* to / })
     .first()
     .waitFor();
-  await untilText(page, "#history tr", /east is reachable again \(after \d+ /);
+  await untilText(page, "#history tr", /east is reachable again \(after \d+[sm]/);
   await untilText(page, "#history tr", /shop\/cart Traffic moved from west to east, west/);
   const [from, to] = await extentOf(page, "east", "unreachable");
   assert.ok(from! > 0 && from! < to!, `${from} to ${to}`);
