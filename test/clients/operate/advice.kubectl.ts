@@ -89,6 +89,41 @@ test("explain leads from a name that fails to one that works", async (t) => {
   await expectCommand("explain orders.shop.svc.cluster.local", 1, /reaches no other cluster/);
 });
 
+test("the repair that check prints deletes our ServiceExport, although another API group has the same kind", async (t) => {
+  const group = "application-networking.k8s.aws";
+  const theirs = `serviceexports.${group}`;
+  const apply = (object: object) => kubectl.ok("apply -f -", [], { input: JSON.stringify(object) });
+  await apply({
+    apiVersion: "apiextensions.k8s.io/v1",
+    kind: "CustomResourceDefinition",
+    metadata: { name: theirs },
+    spec: {
+      group,
+      scope: "Namespaced",
+      names: { kind: "ServiceExport", plural: "serviceexports", singular: "serviceexport" },
+      versions: [
+        { name: "v1alpha1", served: true, storage: true, schema: { openAPIV3Schema: { type: "object" } } },
+      ],
+    },
+  });
+  t.after(async () => {
+    await kubectl.ok(`delete crd ${theirs}`);
+    await kubectl.ok("api-resources"); // Renews kubectl's cache.
+    await kubectl.ok("-n shop delete service alias");
+  });
+  await kubectl.ok("-n shop create service externalname alias --external-name db.example.com");
+  for (const apiVersion of [`${group}/v1alpha1`, "multicluster.x-k8s.io/v1alpha1"])
+    await apply({ apiVersion, kind: "ServiceExport", metadata: { name: "alias", namespace: "shop" } });
+  const found = await kubectl.ok("-n shop get serviceexport alias -o name");
+  assert.equal(found.trim(), `serviceexport.${group}/alias`, "the name without a group means their object");
+
+  const printed = await awaitCommand("check --only services", 1, /InvalidServiceType/);
+  const [, repair = ""] = /repair: +kubectl (.* delete .*)/.exec(printed) ?? assert.fail(printed);
+  await kubectl.ok(repair);
+  assert.match(await kubectl.fails("-n shop get serviceexports.multicluster.x-k8s.io alias"), /NotFound/);
+  await kubectl.ok(`-n shop get ${theirs} alias`);
+});
+
 test("export --selector exports what it finds, although one cluster has only clients", async () => {
   await kubectl.ok("--context west -n shop label service cart tier=shared");
   await expectCommand(

@@ -23,9 +23,12 @@ export function discover(path: string, registry: Registry): JsonObject | undefin
   return group && { kind: "APIGroup", apiVersion: "v1", ...group };
 }
 
+/** As in kube-apiserver, the groups of CRDs come last, sorted by name. kubectl gives a name without a group to the first that has it. */
 function groupsOf(registry: Registry) {
+  const sortKey = ({ custom, group }: KindDefinition): string => (custom === undefined ? "" : group);
+  const kinds = [...registry.kinds()].sort((a, b) => sortKey(a).localeCompare(sortKey(b)));
   const versions = new Map<string, Set<string>>();
-  for (const { group, versions: served } of registry.kinds())
+  for (const { group, versions: served } of kinds)
     for (const { name } of served) versions.set(group, (versions.get(group) ?? new Set()).add(name));
   versions.delete("");
   return [...versions].map(([name, names]) => {
