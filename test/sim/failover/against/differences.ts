@@ -23,6 +23,8 @@ export interface Difference {
   /** A description of the simulated state at `atMs`. For the harm "writes more", it is the result of {@link findImprovement} instead. */
   readonly situation: string;
   readonly atMs: number;
+  /** For the harm "warns": the codes of all problems that the release reports at that time. */
+  readonly releaseCodes?: readonly string[];
 }
 
 export interface Comparison {
@@ -71,12 +73,13 @@ function compareSamples(today: Sample, release: Sample): readonly Difference[] {
     const detail = `reaches ${now.reached.join(" ") || "nothing"} instead of ${then.reached.join(" ")}`;
     return { harm, subject, detail, situation, atMs };
   });
+  const releaseCodes = release.problems.map(({ code }) => code);
   // Another code for the same object is no difference, unless it ranks higher.
   const ofProblems = today.problems.flatMap(({ severity, code, object: subject }) => {
     const before = release.problems.filter(({ object }) => object === subject);
     if (before.some((each) => each.severity === severity || each.severity === "critical")) return [];
     const detail = `${severity} ${code} instead of ${before.length === 0 ? "nothing" : "a warning"}`;
-    return { harm: "warns" as const, subject, detail, situation, atMs };
+    return { harm: "warns" as const, subject, detail, situation, atMs, releaseCodes };
   });
   return [...ofRoutes, ...ofProblems];
 }
