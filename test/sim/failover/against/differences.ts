@@ -20,11 +20,13 @@ export interface Difference {
   readonly subject: string;
   /** What the two versions do. */
   readonly detail: string;
-  /** A description of the simulated state at `atMs`. For the harm "writes more", it is the result of {@link findImprovement} instead. */
+  /** A description of the simulated state at `atMs`. For the harm "writes more", it is the result of {@link findDivergence} instead. */
   readonly situation: string;
   readonly atMs: number;
   /** For the harm "warns": the codes of all problems that the release reports at that time. */
   readonly releaseCodes?: readonly string[];
+  /** For the harm "warns": whether the subject loses all connections at a port with the release. */
+  readonly isDown?: boolean;
 }
 
 export interface Comparison {
@@ -79,7 +81,10 @@ function compareSamples(today: Sample, release: Sample): readonly Difference[] {
     const before = release.problems.filter(({ object }) => object === subject);
     if (before.some((each) => each.severity === severity || each.severity === "critical")) return [];
     const detail = `${severity} ${code} instead of ${before.length === 0 ? "nothing" : "a warning"}`;
-    return { harm: "warns" as const, subject, detail, situation, atMs, releaseCodes };
+    const isDown = release.routes
+      .entries()
+      .some(([name, { lossRatio }]) => name.startsWith(`${subject}, `) && lossRatio === 1);
+    return { harm: "warns" as const, subject, detail, situation, atMs, releaseCodes, isDown };
   });
   return [...ofRoutes, ...ofProblems];
 }
@@ -110,11 +115,14 @@ function describeHarm(differences: readonly Difference[]): readonly string[] {
   return [[`today's code ${differences[0]!.harm} for ${totalMs / 1_000} s longer`, ...lines].join("\n")];
 }
 
-/** Finds the first sample in which `today` loses fewer connections than `release`. Returns its `situation`, or "" if there is none. */
-function findImprovement(today: Trace, release: Trace): string {
-  const isBetter = (now: Sample, at: number) =>
-    compareSamples(release.samples[at] ?? now, now).some(({ harm }) => harm === "loses connections");
-  return today.samples.find(isBetter)?.situation ?? "";
+/** Finds the first sample in which one version loses more connections than the other. Returns its `situation`, or "" if there is none. */
+function findDivergence(today: Trace, release: Trace): string {
+  const differs = (now: Sample, at: number) => {
+    const then = release.samples[at] ?? now;
+    const differences = [...compareSamples(then, now), ...compareSamples(now, then)];
+    return differences.some(({ harm }) => harm === "loses connections");
+  };
+  return today.samples.find(differs)?.situation ?? "";
 }
 
 function describeWrites(
@@ -123,7 +131,7 @@ function describeWrites(
   isUnintended: (difference: Difference) => boolean,
 ): readonly string[] {
   const lines: string[] = [];
-  const situation = findImprovement(today, release);
+  const situation = findDivergence(today, release);
   let count = 0;
   for (const [subject, now] of today.writes) {
     const then = release.writes.get(subject) ?? 0;
