@@ -1,15 +1,34 @@
 /** The alerts and the history during the life of the manual's databases. Real daemons produce the metrics, in virtual time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { PROJECT } from "../../../deploy/release/project.ts";
 import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
 import { DatabaseScene, type DatabaseShape } from "../../sim/failover/database-scene.ts";
+import { readManifests } from "../../support/manifests.ts";
 import { assertRuleTests, onlyFired } from "./promtool.ts";
 
+interface Service {
+  readonly ports: readonly { readonly name: string; readonly port: number }[];
+  readonly clusterIP?: string;
+  readonly publishNotReadyAddresses?: boolean;
+}
+
+/** Reads the shape of a database from its manifest in deploy/examples. */
+function shapeOf(example: string): DatabaseShape {
+  const services = readManifests(`${PROJECT}deploy/examples/${example}/member.yaml`)
+    .filter(({ kind }) => kind === "Service")
+    .map(({ spec }) => spec as unknown as Service);
+  const headless = services.find(({ clusterIP }) => clusterIP === "None");
+  assert.ok(headless?.publishNotReadyAddresses, `${example} does not publish its unready pods`);
+  const ports = Object.fromEntries(headless.ports.map(({ name, port }) => [name, port]));
+  return { ports, ...(services.length > 1 && { hasBootstrap: true }) };
+}
+
 const RECIPES = {
-  etcd: { ports: { client: 2379, peer: 2380 } },
+  etcd: shapeOf("etcd"),
   Redis: { ports: { redis: 6379, sentinel: 26_379 } },
-  Kafka: { ports: { broker: 9092, controller: 9093 }, hasBootstrap: true },
-  MongoDB: { ports: { mongodb: 27_017 } },
+  Kafka: shapeOf("kafka"),
+  MongoDB: shapeOf("mongodb"),
 } as const satisfies Record<string, DatabaseShape>;
 
 const SCRAPE_SECONDS = 15;

@@ -99,13 +99,23 @@ func (c *container) updateVolumes() {
 
 func (c *container) command() (*exec.Cmd, error) {
 	if c.image != nil {
-		return c.imageCommand()
+		return c.imageCommand(context.Background(), c.image.argv(&c.spec))
 	}
 	argv, err := commandOf(&c.spec)
 	if err != nil {
 		return nil, err
 	}
 	command := exec.Command(argv[0], argv[1:]...)
+	command.Env = environment(&c.spec, c.pod)
+	return command, nil
+}
+
+// execCommand returns the command for `kubectl exec` or a probe. Unless the image has a shell, it runs a program of this machine.
+func (c *container) execCommand(ctx context.Context, argv []string) (*exec.Cmd, error) {
+	if c.image != nil && c.image.hasShell() {
+		return c.imageCommand(ctx, argv)
+	}
+	command := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	command.Env = environment(&c.spec, c.pod)
 	return command, nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -65,8 +66,18 @@ type mount struct {
 	ReadOnly       bool
 }
 
-// imageCommand returns the command that runs a container in the files of its image.
-func (c *container) imageCommand() (*exec.Cmd, error) {
+// sharedPaths are the files of this machine that every container has.
+var sharedPaths = []string{"/proc", "/dev/null", "/dev/random", "/dev/urandom", "/etc/resolv.conf", "/sys/devices/system/cpu"}
+
+func (i *image) hasShell() bool {
+	return slices.ContainsFunc(i.Layers, func(layer string) bool {
+		_, err := os.Lstat(filepath.Join(layer, "bin/sh"))
+		return err == nil
+	})
+}
+
+// imageCommand returns a command that runs in the files of the container's image. Such commands share only the volumes.
+func (c *container) imageCommand(ctx context.Context, argv []string) (*exec.Cmd, error) {
 	spec, err := c.resolveVariables()
 	if err != nil {
 		return nil, err
@@ -76,10 +87,10 @@ func (c *container) imageCommand() (*exec.Cmd, error) {
 	if err := plan.setSecurityContext(c); err != nil {
 		return nil, err
 	}
-	for _, argument := range c.image.argv(&c.spec) {
+	for _, argument := range argv {
 		plan.Argv = append(plan.Argv, expand(argument, variables))
 	}
-	for _, shared := range []string{"/proc", "/dev/null", "/dev/urandom", "/etc/resolv.conf"} {
+	for _, shared := range sharedPaths {
 		plan.Mounts = append(plan.Mounts, mount{Source: shared, Target: shared})
 	}
 	for _, each := range c.spec.VolumeMounts {
@@ -94,7 +105,7 @@ func (c *container) imageCommand() (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	command := exec.Command(self, "enter", string(text))
+	command := exec.CommandContext(ctx, self, "enter", string(text))
 	command.Env = variables
 	return command, nil
 }

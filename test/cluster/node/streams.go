@@ -25,8 +25,10 @@ func (p *provider) RunInContainer(
 	if err != nil {
 		return err
 	}
-	command := exec.CommandContext(ctx, argv[0], argv[1:]...)
-	command.Env = environment(&at.spec, at.pod)
+	command, err := at.execCommand(ctx, argv)
+	if err != nil {
+		return err
+	}
 	if streams.TTY() {
 		err = runInTerminal(found.box, command, streams)
 	} else {

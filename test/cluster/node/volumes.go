@@ -56,6 +56,9 @@ func (v *volumes) sync() error {
 
 func (v *volumes) syncVolume(volume corev1.Volume) error {
 	folder := filepath.Join(v.folder, volume.Name)
+	if volume.HostPath != nil || volume.PersistentVolumeClaim != nil {
+		return v.linkHostPath(volume, folder)
+	}
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
 	}
@@ -80,6 +83,37 @@ func (v *volumes) syncVolume(volume corev1.Volume) error {
 	}
 	v.written[volume.Name] = files
 	return nil
+}
+
+func (v *volumes) linkHostPath(volume corev1.Volume, link string) error {
+	if _, err := os.Lstat(link); err == nil {
+		return nil
+	}
+	source, err := v.findHostPath(volume)
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.MkdirAll(v.folder, 0o755), os.Symlink(source, link))
+}
+
+// findHostPath returns the path of a hostPath volume, or of the PersistentVolume of a claim.
+func (v *volumes) findHostPath(volume corev1.Volume) (string, error) {
+	if volume.HostPath != nil {
+		return volume.HostPath.Path, nil
+	}
+	core, ctx := v.client.CoreV1(), context.Background()
+	claim, err := core.PersistentVolumeClaims(v.pod.Namespace).Get(ctx, volume.PersistentVolumeClaim.ClaimName, metav1.GetOptions{})
+	if err != nil {
+		return "", err
+	}
+	bound, err := core.PersistentVolumes().Get(ctx, claim.Spec.VolumeName, metav1.GetOptions{})
+	if err != nil {
+		return "", err
+	}
+	if bound.Spec.HostPath == nil {
+		return "", errors.New("only a PersistentVolume with a hostPath is supported")
+	}
+	return bound.Spec.HostPath.Path, nil
 }
 
 func projectionsOf(volume corev1.Volume) ([]corev1.VolumeProjection, *int32) {

@@ -61,7 +61,7 @@ export async function addSystemImages(folder: string, programs: Programs): Promi
 /** Paths on this machine, each with its path in the image. */
 type Files = readonly (readonly [string, string])[];
 
-async function copyWithLibraries(layer: string, files: Files, packages: string): Promise<void> {
+export async function copyWithLibraries(layer: string, files: Files, packages: string): Promise<void> {
   mkdirSync(join(layer, "tmp"), { recursive: true });
   for (const [from, to] of files) cpSync(from, join(layer, to), { dereference: true });
   await copyLibraries(
@@ -71,7 +71,11 @@ async function copyWithLibraries(layer: string, files: Files, packages: string):
   );
 }
 
-async function copyLibraries(layer: string, programs: readonly string[], packages: string): Promise<void> {
+export async function copyLibraries(
+  layer: string,
+  programs: readonly string[],
+  packages: string,
+): Promise<void> {
   const environment = { PATH: process.env.PATH, LD_LIBRARY_PATH: libraryPath(packages) };
   // ldd fails for a static program, and omits the dynamic loader of a program without libraries. The shell brings that loader.
   const listed = await run("sh", ["-c", 'ldd /bin/sh "$@" || true', "sh", ...programs], { environment });
