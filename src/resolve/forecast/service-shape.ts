@@ -1,4 +1,4 @@
-/** Recognises services that differ only in names, addresses and port numbers, so that a loss has the same effect on them. */
+/** Recognises services that differ only in names, addresses and the numbers of named ports, so that a loss has the same effect on them. */
 import type { AttachedService } from "../../model/attached-service.ts";
 import {
   hasFailure,
@@ -56,7 +56,9 @@ function describeService(imported: ImportedService, hasZones: boolean): string |
   const addresses = new Set<string>();
   const exporters = clusters.map((each) => describeCluster(each, hasZones, addresses));
   if (exporters.includes(undefined)) return undefined;
-  return JSON.stringify([rest, namesOf(ports), failover?.source.kind, failover?.rules, exporters]);
+  // The forecast calls a port without a name by its number.
+  const portNames = ports.map(({ name, port }) => name || port);
+  return JSON.stringify([rest, portNames, failover?.source.kind, failover?.rules, exporters]);
 }
 
 /** @param addresses receives the addresses of the cluster. The forecast names one that occurs twice */

@@ -169,3 +169,23 @@ test("LossPredictor does not share the result of a service whose pods have chang
   }
   assertOwnResult(predictor, losses, build(USUAL, 2));
 });
+
+test("LossPredictor gives each service the number of its own unnamed port", () => {
+  const losses = [{ cluster: WEST }];
+  const predictor = new LossPredictor(losses, true);
+  for (const [id, port] of [80, 5_432, 6_379, 9_092].entries()) {
+    const [service, ports] = [parseServiceName(`shop/s-${id}`), [{ ...HTTP, name: "", port }]];
+    const record = { service, ports, ipFamilies: ["IPv4", "IPv6"] } as const;
+    const pod = (address: string) => makeEndpoint(address, { ports });
+    const states = [
+      makeState(WEST, record, [pod(`10.2.${id}.1`), pod(`fd00:2::${id + 1}`)]),
+      makeState(EAST, record, [pod(`10.1.${id}.1`)]),
+    ];
+    const input = makeInput(states, { service, clusterIps: ["10.96.0.7", "fd96::7"], failover: wishes() });
+    assertOwnResult(predictor, losses, {
+      before: resolveService(input)!,
+      attached: [],
+      present: presentOf(input),
+    });
+  }
+});
