@@ -6,6 +6,8 @@ import type { EndpointSliceObject } from "../objects/types.ts";
 import type { Lister } from "./lister.ts";
 import { isOfSelectedPods, ownerOf } from "./slice-owner.ts";
 
+const MAX_SLICES_OF_SMALL_SERVICE = 4;
+
 /** Finds EndpointSlices by their Service or ServiceImport. Stores only keys, because the cache has the slices. */
 export class SliceIndex {
   readonly #slices: Lister<EndpointSliceObject>;
@@ -26,6 +28,11 @@ export class SliceIndex {
   /** The slices that Kubernetes maintains for a Service. */
   ofService(key: string): readonly EndpointSliceObject[] {
     return this.of("service", key);
+  }
+
+  /** Whether a Service has so many slices that one failed node can cause a burst of events. */
+  isLarge(key: string): boolean {
+    return this.ofService(key).length > MAX_SLICES_OF_SMALL_SERVICE;
   }
 
   /** Whether a Service has a ready endpoint of its own. */

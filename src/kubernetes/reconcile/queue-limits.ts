@@ -9,7 +9,7 @@ export const QUEUE_LIMITS = {
   secondRewriteMs: 100,
   /** A run that blocks the event loop for less than this never delays the next one. */
   slowRunMs: 5,
-  /** After two slow runs in a row, a key pauses for this multiple of their time, and at most for `maxPauseMs`. */
+  /** After two slow runs in a short time, a key pauses for this multiple of their time, and at most for `maxPauseMs`. */
   pauseFactor: 4,
   maxPauseMs: 5_000,
   initialBackoffMs: 200,

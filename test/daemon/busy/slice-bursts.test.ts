@@ -9,6 +9,7 @@ import type { SimulatedDaemon } from "../../sim/failover/daemon.ts";
 import { BusyCluster } from "./busy-cluster.ts";
 
 const LARGE = parseServiceName("shop/large");
+const SMALL = parseServiceName("shop/small");
 const SLICE_COUNT = 20;
 const RUN_MS = 50;
 const PAUSE_MS = PUBLISH_LIMITS.pauseFactor * RUN_MS;
@@ -57,16 +58,17 @@ function countUnready({ pipeline }: SimulatedDaemon, name: string): number {
   return endpoints.filter(({ ready }) => !ready).length;
 }
 
-/** Lets each call for the large Service block the event loop. @returns the number of these calls */
+/** Lets each call for one Service block the event loop. @returns the number of these calls */
 function slowDown<Name extends string>(
   { clock }: BusyCluster,
   object: Record<Name, (key: ServiceName) => unknown>,
   name: Name,
+  service = LARGE,
 ): () => number {
   const original = object[name].bind(object);
   let count = 0;
   object[name] = (key) => {
-    if (key === LARGE) {
+    if (key === service) {
       count += 1;
       clock.block(RUN_MS);
     }
@@ -83,7 +85,7 @@ async function changeAllSlices(cluster: BusyCluster, service: string): Promise<v
   }
 }
 
-function slowDownExporter(cluster: BusyCluster, { kubernetes }: SimulatedDaemon): () => number {
+function slowDownExporter(cluster: BusyCluster, { kubernetes }: SimulatedDaemon, slow = LARGE): () => number {
   const { nodes } = kubernetes.controllers!.exports;
   const mark = nodes.mark.bind(nodes);
   const runs = { count: (service: ServiceName) => service };
@@ -91,7 +93,7 @@ function slowDownExporter(cluster: BusyCluster, { kubernetes }: SimulatedDaemon)
     runs.count(state.record.service);
     return mark(state);
   };
-  return slowDown(cluster, runs, "count");
+  return slowDown(cluster, runs, "count", slow);
 }
 
 test("a change of each slice of a large Service causes three runs of the exporter, and another Service waits for two", async () => {
@@ -131,6 +133,17 @@ test("a single change of a large Service is exported at once, in both IP familie
     }
     assert.equal(countUnready(daemon, "large"), 2 * unreadyCount);
     await cluster.pass(2 * PAUSE_MS);
+  }
+});
+
+test("two stalls of the process do not pause the export of a small Service", async () => {
+  await using cluster = new BusyCluster();
+  const daemon = await start(cluster);
+  slowDownExporter(cluster, daemon, SMALL);
+  for (const unreadyCount of [1, 2, 3]) {
+    putSlice(cluster, "small", 100, unreadyCount);
+    await cluster.clock.advance(0);
+    assert.equal(countUnready(daemon, "small"), unreadyCount);
   }
 });
 
