@@ -32,7 +32,7 @@ export const command: Command = defineCommand({
         context,
         flags: flagsFor(context),
         flagsFor,
-        forecastFor: (contexts, without) => readForecastText(session, contexts, without),
+        forecastFor: (contexts, without, closed) => readForecastText(session, contexts, without, closed),
         get: async (path, accept) => (await session.daemon(context)).get(path, { headers: { accept } }),
       }),
     );
@@ -66,8 +66,9 @@ async function readForecastText(
   session: Session,
   contexts: readonly string[],
   without: readonly string[],
+  signal: AbortSignal,
 ): Promise<string> {
-  const answers = await readForecasts(session, without, { contexts });
+  const answers = await readForecasts(session, without, { contexts, signal });
   if (answers.every(({ error }) => error !== undefined)) throw new Error(answers[0]?.error);
   return allForecastLines(answers, false).join("\n");
 }

@@ -19,7 +19,7 @@ import {
   STATES,
   stateOf,
 } from "../status/service-states.ts";
-import { showImport } from "../status/status.ts";
+import { type BriefImport, showImportBriefly } from "../status/status.ts";
 import type { Level } from "./headline.ts";
 
 /** A row as the browser gets it. */
@@ -28,7 +28,7 @@ export interface ShownRow extends Pick<Split, "shares"> {
   readonly address: string;
   readonly level: Level;
   readonly state: string;
-  /** The title of the worst problem, or a note that writes are not confirmed. */
+  /** The cause of the state, or a note that writes are not confirmed. */
   readonly detail?: string | undefined;
   /** Replaces `shares` if ports or IP families differ. */
   readonly sharesText?: string;
@@ -45,7 +45,9 @@ export interface ListedService {
   readonly hasMoved: boolean;
 }
 
-/** A changed service gets a new ImportedService object. The keys cover everything else that a row depends on. */
+/** A changed service gets a new ImportedService object, so these entries never become outdated. */
+const briefs = new WeakMap<ImportedService, BriefImport>();
+/** The keys cover everything that a row depends on, apart from its ImportedService. */
 let cache = { key: "", rows: new WeakMap<ImportedService, ListedService & { readonly key: string }>() };
 
 /** Lists the imports, the invalid exports and the attached Services. */
@@ -67,13 +69,12 @@ export async function listServices(
       ...own.flatMap((each) => [each.code, each.severity]),
     ].join();
     if (rows.get(fact.imported)?.key !== key)
-      rows.set(fact.imported, { key, ...listImport(fact, facts, own, clusters) });
+      rows.set(fact.imported, { key, ...listImport(fact, own, clusters) });
     return rows.get(fact.imported)!;
   });
+  const importNames = new Set(facts.imports.map(({ imported }) => imported.service));
   const invalid = facts.exports
-    .filter(
-      ({ service, valid }) => !valid && !facts.imports.some((each) => each.imported.service === service),
-    )
+    .filter(({ service, valid }) => !valid && !importNames.has(service))
     .map(({ service, message }): ListedService => {
       const row = invalidExportRow(service, problemsOf(service), clusters);
       const shown = { ...showRow(row, problemsOf(service)), address: "", shares: [], because: message };
@@ -86,14 +87,13 @@ export async function listServices(
 }
 
 function listImport(
-  fact: ImportFacts,
-  facts: StatusFacts,
+  { imported, refusal, isFailedOver }: ImportFacts,
   problems: readonly Problem[],
   clusters: ClusterStates,
 ): ListedService {
-  const imported = showImport(fact, facts);
-  const row = importRow(imported, problems, clusters);
-  const traffic = row.notImportedIn ? undefined : imported.traffic;
+  const brief = briefs.getOrInsertComputed(imported, showImportBriefly);
+  const row = importRow({ ...brief, refusal, ...(isFailedOver && { isFailedOver }) }, problems, clusters);
+  const traffic = row.notImportedIn ? undefined : brief.traffic;
   const shown = {
     ...showRow(row, problems),
     address: imported.type === "Headless" ? "headless" : imported.ips.join(", "),
@@ -101,7 +101,7 @@ function listImport(
     because: (traffic ? traffic.because : problems[0]?.message) ?? "",
     exporters: row.exporters,
   };
-  return { row, shown, hasMoved: imported.hasMoved === true || row.state === "moved" };
+  return { row, shown, hasMoved: brief.hasMoved || row.state === "moved" };
 }
 
 function listAttached(
@@ -139,11 +139,12 @@ function showRow(
   const name = STATE_NAMES[row.state];
   const worst = problems.find(({ severity }) => severity !== "info");
   const title = worst && row.state !== "noEndpoints" ? kindOf(worst.code).title : undefined;
+  const hasBrokenPath = row.state === "failing" && worst?.severity !== "critical";
   return {
     service: row.service,
     level: levelOf(row),
     state: name[0]!.toUpperCase() + name.slice(1),
-    detail: title ?? (row.notWrittenIn && "Not confirmed"),
+    detail: hasBrokenPath ? "Pods not reachable" : (title ?? (row.notWrittenIn && "Not confirmed")),
     lacksStandby: FILTERS["no-standby"](row),
   };
 }

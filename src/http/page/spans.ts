@@ -106,7 +106,8 @@ function spansOf(
         level,
         state: stateOf(entry),
         fromMs: atMs,
-        toMs: ownEndMs ?? (lasting ? nowMs : endMs),
+        // A large entry does not name all its services, so the next one that names this service can be long after the end.
+        toMs: Math.min(ownEndMs ?? nowMs, lasting ? nowMs : endMs),
         isLasting: lasting && ownEndMs === undefined,
         ...(entry.endUnknown && { endUnknown: true }),
         seenIn: [cluster],

@@ -3,9 +3,13 @@ import { isInContact } from "../../model/member.ts";
 import type { Problem } from "../../problems/problem.ts";
 import { findWriteOutage } from "../../problems/unwritten-text.ts";
 import type { Split } from "../../resolve/traffic/shares.ts";
+import type { BriefImport } from "./status.ts";
 import type { StatusDocument } from "./status-text.ts";
 
-type Import = StatusDocument["imports"][number];
+type Import = Omit<BriefImport, "hasMoved"> &
+  Pick<StatusDocument["imports"][number], "refusal" | "isFailedOver"> & {
+    readonly hasMoved?: boolean | undefined;
+  };
 
 /**
  * The states of a service with their names, the worst first.

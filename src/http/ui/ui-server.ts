@@ -61,8 +61,10 @@ async function forward(
   if (path === "page/overview") return reply.send(JSON.stringify(await views.overview(upstream, search)));
   const isExplain = isServiceName(/^explain\/(.*)$/.exec(path)?.[1] ?? "");
   if (!isExplain && path !== "whatif") return sendError(reply, 404, "No such service or path");
+  const closed = new AbortController();
+  reply.raw.once("close", () => closed.abort());
   const { status, body } = await (isExplain
     ? upstream.get(`/${path}${search}`, "text/plain")
-    : views.forecast(upstream, search));
+    : views.forecast(upstream, search, closed.signal));
   return reply.code(status).send(body);
 }

@@ -145,3 +145,13 @@ test("buildOverview offers no command for the information about sidecars", async
     [["SidecarsWithoutServiceEntries", undefined]],
   );
 });
+
+test("buildOverview names a broken path in the row, and reuses the traffic of the unchanged service", async () => {
+  const path = { state: "broken", message: "No longer reached", servicesInUse: 1, tried: [] } as const;
+  const imports = [{ imported: resolve([makeState(WEST, {}, [makeEndpoint("10.1.0.1")])]) }];
+  const [before] = (await overviewOf({ imports, members: [member("west")] })).services;
+  const [after] = (await overviewOf({ imports, members: [member("west", { path })] })).services;
+  assert.partialDeepStrictEqual(before, { state: "Normal" });
+  assert.partialDeepStrictEqual(after, { state: "Failing", detail: "Pods not reachable" });
+  assert.equal(after!.shares, before!.shares);
+});

@@ -124,3 +124,17 @@ test("a service is not shown as normal during an outage whose entry does not lis
     "shop/db: perhaps no working endpoint",
   ]);
 });
+
+test("an outage ends with a recovery whose entry does not name its services, although they fail again later", () => {
+  const few = ["shop/web", "shop/worker"];
+  const many = Array.from({ length: 60 }, (_, at) => `shop/app-${at}`);
+  const changes = [
+    ...few.map((service) => change(service, HOUR_MS)),
+    ...many.map((service) => change(service, HOUR_MS + 60_000)),
+    ...[...many, ...few].map((service) => change(service, HOUR_MS + 120_000, "ok")),
+    ...few.map((service) => change(service, 9 * HOUR_MS)),
+    ...few.map((service) => change(service, 9 * HOUR_MS + 60_000, "ok")),
+  ];
+  const { incidents } = buildTimeline([documentOf(changes, 10 * HOUR_MS)], "day");
+  assert.deepEqual(incidents, [HOUR_MS, 9 * HOUR_MS]);
+});

@@ -22,8 +22,19 @@ const LEVELS = {
 export function forecastLines(text) {
   const [first = "", ...lines] = shortenTimes(text).replaceAll(" -> ", " → ").trim().split(/\n */);
   const [, mark, summary = ""] = /^(?:([✗!?✓]) )?(.*)/.exec(first) ?? [];
+  const namesAt = lines.findIndex((line) => line.startsWith("NAMES "));
+  const missingAt = lines.findIndex((line) => line.startsWith("No forecast "));
+  // Each part is shortened separately, so that a long list does not hide the warnings after it.
+  const starts = [0, ...[namesAt, missingAt].filter((at) => at > 0)];
   return [
     h("h3", null, mark ? badge(LEVELS[mark] ?? "warning", summary) : summary),
+    starts.map((start, part) => showLines(lines.slice(start, starts[part + 1]))),
+  ];
+}
+
+/** @param {readonly string[]} lines */
+function showLines(lines) {
+  return [
     lines.slice(0, MAX_LINES).map((line) => {
       const [, label, rest] = /^(\S+(?: \S+)?) {2,}(.*)/.exec(line) ?? [];
       return h("p", null, label ? [badge(LEVELS[label] ?? "warning", label), " ", rest] : line);

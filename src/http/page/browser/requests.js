@@ -14,7 +14,8 @@ const TIMEOUT_MS = 15_000;
 const DEBOUNCE_MS = 80;
 
 /**
- * Requests a URL again and again, after an error within {@link POLL_MS}. No request is sent while the tab is hidden.
+ * Requests a URL again and again, but not while the tab is hidden. If the server was busy or gone, the request has cost it
+ * nothing, and is repeated after {@link POLL_MS}.
  * @template T
  * @param {string} url
  * @param {{ intervalMs: number, isText?: boolean }} options
@@ -31,14 +32,14 @@ export function useRequest(url, { intervalMs, isText = false }) {
         document.addEventListener("visibilitychange", () => void update(), { once: true, signal });
         return;
       }
-      const { value, error, isDisconnected } = await request(url, isText, signal);
+      const { value, error, isBusy, isDisconnected } = await request(url, isText, signal);
       if (signal.aborted) return;
       setAnswer((last) =>
         error === undefined
           ? { value: /** @type {T} */ (value), at: new Date() }
           : { ...last, error, isDisconnected },
       );
-      setTimeout(() => void update(), error === undefined ? intervalMs : POLL_MS);
+      setTimeout(() => void update(), isBusy || isDisconnected ? POLL_MS : intervalMs);
     };
     setTimeout(() => void update(), DEBOUNCE_MS);
     return () => controller.abort();
@@ -62,7 +63,7 @@ export function isCurrent({ error, isOld }) {
  * @param {string} url
  * @param {boolean} isText
  * @param {AbortSignal} signal
- * @returns {Promise<{ value?: unknown, error?: string, isDisconnected?: boolean }>}
+ * @returns {Promise<{ value?: unknown, error?: string, isBusy?: boolean, isDisconnected?: boolean }>}
  */
 async function request(url, isText, signal) {
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
@@ -70,7 +71,8 @@ async function request(url, isText, signal) {
     const headers = { accept: isText ? "text/plain" : "application/json" };
     const response = await fetch(url, { headers, signal: AbortSignal.any([signal, timeout]) });
     const text = await response.text();
-    if (!response.ok) return { error: text.trim() || `HTTP ${response.status}` };
+    if (!response.ok)
+      return { error: text.trim() || `HTTP ${response.status}`, isBusy: response.status === 503 };
     return { value: isText ? text : JSON.parse(text) };
   } catch (error) {
     if (error instanceof SyntaxError) return { error: "The response is not JSON" };

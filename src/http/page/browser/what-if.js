@@ -50,14 +50,14 @@ export function WhatIf({ base, overview, views, without, choose }) {
 }
 
 /**
- * The state for which a forecast was calculated. When it changes, the forecast is discarded at once.
+ * The state of the clusters for which a forecast was calculated. When it changes, the forecast is discarded at once. Single
+ * services are left out: in a large clusterset, they change faster than a forecast is calculated.
  * @param {Overview} overview
  * @param {readonly View[]} views
  */
-function basisOf({ headline, serviceCount, self, peers }, views) {
+function basisOf({ headline, self, peers }, views) {
   return JSON.stringify([
-    headline,
-    serviceCount,
+    headline.level,
     [self, ...peers].map(({ restriction }) => restriction?.kind),
     peers.map(({ verdict, path }) => [verdict, path?.state === "broken"]),
     views.map(({ cluster, level }) => [cluster, level]),
