@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
-import { crashAndRestart, patchMember, unexportService } from "../../daemon/demo-clusters.ts";
+import { crashAndRestart, exportService, patchMember, unexportService } from "../../daemon/demo-clusters.ts";
 import { CONTEXTS, useDemo } from "./demo.ts";
 import { expectUsedIn } from "./primaries.ts";
 
@@ -54,6 +54,13 @@ test("explain names the only exporter if it is revoked or has left, and advises 
   await expectUsedIn([north], "cart", "west");
   await patchMember(west, "west", { leave: { drainSeconds: 0 } });
   await explain(/north: west exported it, but has left the clusterset/);
+});
+
+test("explain names an invalid export of this cluster instead of a former member", async () => {
+  await kubectl.ok("--context north -n shop delete service cart");
+  exportService(north, "cart");
+  await awaitCommand("explain shop/cart --context north", 2, /ServiceExport in this cluster is not valid/);
+  unexportService(north, "cart");
 });
 
 test("after a restart, explain says that the exports of a revoked cluster are unknown", async () => {
