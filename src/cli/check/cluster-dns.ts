@@ -124,6 +124,14 @@ export function judgeClusterDns(
     ...remedy,
   });
   if (plan.hasInvalidSetting) return warn(NEEDS_CORRECTION, instructions);
+  if (forwarding.some(({ zone, reason }) => reason !== "" && plan.partlyServedZones.includes(zone)))
+    return {
+      ...CHECK,
+      result: "critical",
+      message: `CoreDNS does not forward ${missing} to ${address}`,
+      details: instructions.flatMap((step) => step.trimEnd().split("\n")),
+      next: commands.operate("check", "--fix", "dns"),
+    };
   // An answered query outweighs settings that this command does not understand, but none that sends the query elsewhere.
   const isProven = isVerified(forwarding) && !isDiverted(plan);
   const isExplained = isProven && lacksNames && !missingZones.some(isReverseZone);

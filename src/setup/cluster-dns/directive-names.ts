@@ -67,13 +67,17 @@ function hostNames(directive: Directive): readonly string[] {
     .filter((name) => zones.length === 0 || zones.some((zone) => isInZone(name, zone)));
 }
 
-/** For example `svc.clusterset.local` for `^(.*)\.svc\.clusterset\.local\.$`. */
+/** The letters and digits that are no literal text: classes, escapes, counts, and the names and flags of groups. */
+const PATTERN_SYNTAX = /\[[^\]]*\]|\\.|\{[^}]*\}|\(\?(?:P?<\w+>|[a-z]+)/gi;
+
+/**
+ * For example `svc.clusterset.local` for `^(.*)\.svc\.clusterset\.local\.$`. A pattern with more literal text, such as
+ * `^legacy\.(.*)\.svc…`, matches only some names below its end, and is returned whole.
+ */
 function endOfPattern(pattern: string): readonly string[] {
   const plain = pattern.replaceAll(/\\\.|\[\.\]/g, ".").replace(/\.?\??\$?$/, "");
-  return zonesOf(
-    plain
-      .split(/[^\w.-]/)
-      .at(-1)!
-      .replace(/^\./, ""),
-  );
+  const end = plain.split(/[^\w.-]/).at(-1)!;
+  const start = plain.slice(0, plain.length - end.length);
+  if (/\w/.test(start.replaceAll(PATTERN_SYNTAX, ""))) return [start.replace(/^\^/, "") + end.toLowerCase()];
+  return zonesOf(end.replace(/^\./, ""));
 }

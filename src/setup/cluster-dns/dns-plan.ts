@@ -50,6 +50,8 @@ export interface DnsPlan {
   readonly outdatedBlocks: readonly OutdatedBlock[];
   /** The missing zones that a setting gives to another plugin or server. */
   readonly divertedZones: readonly string[];
+  /** The missing zones that get no block, because it would hide a setting for some of their names. */
+  readonly partlyServedZones: readonly string[];
   /** These settings stay in effect after the changes. */
   readonly overrides: readonly Override[];
   /** Whether a setting is invalid. The DNS server may still work with its last valid settings, but only until it restarts. */
@@ -68,6 +70,7 @@ export const NOTHING_TO_DO: DnsPlan = {
   requirements: [],
   outdatedBlocks: [],
   divertedZones: [],
+  partlyServedZones: [],
   overrides: [],
   hasInvalidSetting: false,
   isDnsmasqUncached: false,

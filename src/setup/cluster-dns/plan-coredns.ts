@@ -120,6 +120,9 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
     changes,
     instructions: [...conflicts, ...claims.map(claimInstruction), ...separate.instructions],
     divertedZones,
+    partlyServedZones: divertedZones.filter(
+      (zone) => isClaimed(zone) && !claims.some((claim) => claim.zone === zone && isWholeZone(claim)),
+    ),
     overrides: findOverrides(listeningWith(main, configuration.blocks), port, destination).filter(
       ({ zone }) => !divertedZones.includes(zone),
     ),

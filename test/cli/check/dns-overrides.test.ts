@@ -1,4 +1,4 @@
-/** Runs `check` on DNS settings that take names from the daemon. The daemon's own query through the cluster's DNS is always answered. */
+/** Runs `check` on DNS settings that take names from the daemon. The daemon's own query through the cluster's DNS is answered, unless the test expects a critical result. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KubeObject } from "../../../src/setup/object-types.ts";
@@ -21,6 +21,8 @@ const ZONE = "clusterset.local";
 const CART = `cart.shop.svc.${ZONE}`;
 const OTHER = "10.96.100.10";
 const HOSTS = `hosts {\n192.0.2.7 ${CART}\nfallthrough\n}`;
+const CRITICAL = 2;
+const FAILED = { state: "broken", reason: "NXDOMAIN" } as const;
 const REACHED = /a query through \S+ reached the daemon/;
 
 function block(zone: string, ...lines: readonly string[]): string {
@@ -59,7 +61,8 @@ async function check(
 ): Promise<string> {
   const hasCache = objects.some(({ kind }) => kind === "DaemonSet");
   const servers = [`${hasCache ? NODE_CACHE : CLUSTER_DNS}:53`];
-  const forwarding = [{ zone: ZONE, state: "verified", servers, reason: "" } as const];
+  const result = code === CRITICAL ? FAILED : ({ state: "verified", reason: "" } as const);
+  const forwarding = [{ zone: ZONE, servers, ...result }];
   const status = () => {
     const all = facts({ imports: [{ imported: imported("shop/cart") }] });
     return { ...all, dns: { ...all.dns, forwarding } };
@@ -159,4 +162,31 @@ test("check does not take the answer of a second CoreDNS for one of the daemon",
     openShift({ [ZONE]: OTHER }),
   ])
     assert.doesNotMatch(await check(objects, 1, /! ClusterDns: /), REACHED);
+});
+
+test("check takes a pattern for all names only if it has no other literal text", async () => {
+  for (const [start, code, mark] of [
+    [String.raw`^legacy\.(.*)`, 0, "-"],
+    [String.raw`^(.*)\.(old|older)`, 0, "-"],
+    [String.raw`^(?P<name>[a-z0-9-]{1,63})\.(\w+)`, 1, "!"],
+  ] as const) {
+    const pattern = String.raw`${start}\.svc\.clusterset\.local\.$`;
+    for (const directive of [
+      `template IN A ${ZONE} {\nmatch ${pattern}\nanswer "{{ .Name }} 5 IN A 192.0.2.7"\nfallthrough\n}`,
+      `rewrite name regex ${pattern} {1}.corp`,
+    ])
+      await check(
+        coreDns(mainBlock() + zoneBlock(directive)),
+        code,
+        new RegExp(`${mark} ClusterDns: Queries for`),
+      );
+  }
+});
+
+test("check is critical if an entry of hosts keeps the zone's block out, and either step lets it be added", async () => {
+  const steps = /remove their entries, or else move that to a server block for only cart\./;
+  await check(coreDns(mainBlock(".:53", HOSTS)), CRITICAL, /does not forward/, steps, /check --fix dns/);
+  const emptied = mainBlock(".:53", "hosts {\nfallthrough\n}");
+  for (const corefile of [emptied, emptied + block(CART, HOSTS)])
+    assert.doesNotMatch(await check(coreDns(corefile), CRITICAL, /check --fix dns/), /already serves/);
 });

@@ -73,7 +73,7 @@ for (const [directives, name, removed] of [
   test(`install adds no block that would end the names of ${JSON.stringify(directives)}`, async (t) => {
     const east = withDirectives(t, directives);
     const before = corefileOf(east);
-    const conflict = `! CoreDNS already serves ${name} with … remove ${removed}, or else serve only ${name} from another server block, …`;
+    const conflict = `! CoreDNS already serves ${name} with … remove ${removed}, or else move that to a server block for only ${name}, …`;
     await east.expect(INSTALL, 0, "…", conflict, "…");
     assert.equal(corefileOf(east), before);
   });

@@ -176,7 +176,7 @@ test("a name that the main block serves survives install, and also the printed a
     await using _ = await startCoreDns(filesOf(cluster, "coredns"), server);
     assert.equal((await queryDns(query)).answers[0]?.address, "10.9.9.9");
   }
-  assert.ok(instructions.join().includes(`serve only ${name} from another server block`));
+  assert.ok(instructions.join().includes(`a server block for only ${name}`));
   cluster.filesOf("coredns").Corefile = `${mainBlock()}${name}:53 {\n${hosts}\n}\n`;
   await cluster.install();
   await using _ = await startCoreDns(filesOf(cluster, "coredns"), server);
