@@ -1,6 +1,7 @@
 import { nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { isInZone, isReverseZone } from "../../model/network/reverse-zones.ts";
 import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
+import { isPattern, mayMatch } from "../../setup/cluster-dns/directive-names.ts";
 import {
   type DnsPlan,
   isDiverted,
@@ -66,7 +67,9 @@ export async function checkClusterDns(
 function judgeOverride(override: Override, imported: readonly ServiceName[] | undefined): CheckFinding {
   const isAffected = (service: ServiceName) => {
     const full = `${nameOf(service)}.${namespaceOf(service)}.svc.${override.zone}`;
-    return override.names.some((name) => isInZone(full, name) || isInZone(name, full));
+    return override.names.some(
+      (name) => isInZone(full, name) || isInZone(name, full) || (isPattern(name) && mayMatch(name, full)),
+    );
   };
   return {
     ...CHECK,

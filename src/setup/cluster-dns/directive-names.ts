@@ -67,17 +67,27 @@ function hostNames(directive: Directive): readonly string[] {
     .filter((name) => zones.length === 0 || zones.some((zone) => isInZone(name, zone)));
 }
 
-/** The letters and digits that are no literal text: classes, escapes, counts, and the names and flags of groups. */
-const PATTERN_SYNTAX = /\[[^\]]*\]|\\.|\{[^}]*\}|\(\?(?:P?<\w+>|[a-z]+)/gi;
-
 /**
- * For example `svc.clusterset.local` for `^(.*)\.svc\.clusterset\.local\.$`. A pattern with more literal text, such as
- * `^legacy\.(.*)\.svc…`, matches only some names below its end, and is returned whole.
+ * For example `svc.clusterset.local` for `^(.*)\.svc\.clusterset\.local\.$`. A pattern that matches only some names below its end,
+ * such as `^legacy\.(.*)\.svc…`, is returned whole: see {@link isPattern}.
  */
 function endOfPattern(pattern: string): readonly string[] {
   const plain = pattern.replaceAll(/\\\.|\[\.\]/g, ".").replace(/\.?\??\$?$/, "");
   const end = plain.split(/[^\w.-]/).at(-1)!;
-  const start = plain.slice(0, plain.length - end.length);
-  if (/\w/.test(start.replaceAll(PATTERN_SYNTAX, ""))) return [start.replace(/^\^/, "") + end.toLowerCase()];
-  return zonesOf(end.replace(/^\./, ""));
+  const matchesAll = ["a", "a.b", "a.b.svc"].some((start) => mayMatch(plain, start + end));
+  return end.startsWith(".") && isPattern(plain) && !matchesAll ? [plain] : zonesOf(end.replace(/^\./, ""));
+}
+
+/** Whether a result of {@link listedNames} is a regular expression instead of a DNS name. */
+export function isPattern(name: string): boolean {
+  return /[^\w.-]/.test(name);
+}
+
+/** A pattern that JavaScript cannot read counts as matching. Go has other forms for flags and named groups. */
+export function mayMatch(pattern: string, name: string): boolean {
+  try {
+    return new RegExp(pattern.replaceAll("(?i)", "").replaceAll("(?P<", "(?<"), "i").test(name);
+  } catch {
+    return true;
+  }
 }

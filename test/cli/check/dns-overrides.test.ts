@@ -164,10 +164,12 @@ test("check does not take the answer of a second CoreDNS for one of the daemon",
     assert.doesNotMatch(await check(objects, 1, /! ClusterDns: /), REACHED);
 });
 
-test("check takes a pattern for all names only if it has no other literal text", async () => {
+test("check warns of a pattern only if it matches an imported name", async () => {
   for (const [start, code, mark] of [
     [String.raw`^legacy\.(.*)`, 0, "-"],
     [String.raw`^(.*)\.(old|older)`, 0, "-"],
+    [String.raw`^cart\.(.*)`, 1, "!"],
+    [String.raw`^(.*)\.(shop|blog)`, 1, "!"],
     [String.raw`^(?P<name>[a-z0-9-]{1,63})\.(\w+)`, 1, "!"],
   ] as const) {
     const pattern = String.raw`${start}\.svc\.clusterset\.local\.$`;
@@ -189,4 +191,15 @@ test("check is critical if an entry of hosts keeps the zone's block out, and eit
   const emptied = mainBlock(".:53", "hosts {\nfallthrough\n}");
   for (const corefile of [emptied, emptied + block(CART, HOSTS)])
     assert.doesNotMatch(await check(coreDns(corefile), CRITICAL, /check --fix dns/), /already serves/);
+});
+
+test("check warns of a pattern for all services that has literal text in a group", async () => {
+  for (const start of [String.raw`^(.*)\.(svc|pod)\.`, String.raw`(.*)\.(svc\.)?`]) {
+    const directive = String.raw`rewrite name regex ${start}clusterset\.local\.$ {1}.corp`;
+    await check(
+      coreDns(mainBlock() + zoneBlock(directive)),
+      1,
+      /! ClusterDns: Queries for clusterset\.local /,
+    );
+  }
 });
