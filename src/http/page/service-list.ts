@@ -131,13 +131,14 @@ function listAttached(
   return { row, shown, hasMoved };
 }
 
-/** @param problems the worst first */
 function showRow(
   row: ServiceRow,
   problems: readonly Problem[],
 ): Pick<ShownRow, "service" | "level" | "state" | "detail" | "lacksStandby"> {
   const name = STATE_NAMES[row.state];
-  const worst = problems.find(({ severity }) => severity !== "info");
+  const worst =
+    problems.find(({ severity }) => severity === "critical") ??
+    problems.find(({ severity }) => severity === "warning");
   const title = worst && row.state !== "noEndpoints" ? kindOf(worst.code).title : undefined;
   const hasBrokenPath = row.state === "failing" && worst?.severity !== "critical";
   return {
