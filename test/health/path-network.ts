@@ -83,6 +83,25 @@ export class PathNetwork {
     return this.seenByDaemon({ host: address, port: 8080 });
   }
 
+  /**
+   * Whether all failed pods of a service are on failed nodes that the daemon cannot prove to have failed: the service responds nowhere,
+   * at most one other service of such a node responds elsewhere, and another node has a silent pod too.
+   */
+  losesOnlyUnprovenNodes(service: ServiceName): boolean {
+    const responds = (pods: readonly Endpoint[]) => pods.some((pod) => this.resultAt(pod) === "accepted");
+    const all = [...this.pods.values()];
+    const isUnproven = ({ node }: Endpoint) =>
+      all.filter((pods) => pods.some((pod) => pod.node === node) && responds(pods)).length < 2 &&
+      all.flat().some((pod) => pod.node !== node && !["accepted", "refused"].includes(this.resultAt(pod)));
+    const pods = this.pods.get(service)!;
+    const failed = pods.filter((pod) => this.troublesOf(service, pod).length > 0);
+    const hasOnlyLostNode = (pod: Endpoint) =>
+      this.troublesOf(service, pod).every(({ kind }) => kind === "node");
+    return (
+      failed.length > 0 && !responds(pods) && failed.every((pod) => hasOnlyLostNode(pod) && isUnproven(pod))
+    );
+  }
+
   get isAnyDaemonSeen(): boolean {
     return this.daemons.some((host) => this.seenByDaemon({ host, port: CHECK_PORT }) === "accepted");
   }

@@ -96,8 +96,8 @@ function describe({ incident, affected, east, neighbours }: Plan): string {
   const text = `${incident} of ${affected.join(" ")}`;
   if (isInWest(affected[0]!)) return `in west: ${text}`;
   const others = [...east, ...neighbours].filter((each) => !affected.includes(each));
-  const isShared = others.some((other) => affected.some((each) => nodeOf(each) === nodeOf(other)));
-  return `in east: ${text}${isShared && incident !== "deadNode" ? ", beside a responding pod" : ""}`;
+  const isShared = affected.every((each) => others.some((other) => nodeOf(each) === nodeOf(other)));
+  return `in east: ${text}${isShared && incident !== "deadNode" ? ", each beside a responding pod" : ""}`;
 }
 
 function isInWest(address: string): boolean {

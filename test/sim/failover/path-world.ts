@@ -67,6 +67,8 @@ export class PathWorld implements AsyncDisposable {
   /** The services whose working pods may by now be avoided: see {@link PathWorld.#isAmbiguous} and {@link PathWorld.#mayLeave}. */
   readonly #mayAvoidWorking = new Set<ServiceName>();
   #daemon: SimulatedDaemon | undefined;
+  /** Whether the daemon has started during this step, while a node had failed and an egress policy hid all of west. */
+  #hasStartedBlind = false;
 
   /** With `hasProbe`, the policy of shop/cart has a probe, and programs may hang. */
   constructor(seed: string, { hasProbe = false, isJudged = true } = {}) {
@@ -88,7 +90,7 @@ export class PathWorld implements AsyncDisposable {
       lossAt: ({ host }, service) => Number(host.startsWith("10.2.") && !this.#worksAt(service, host)),
       isPreferred: (address, service) =>
         service !== CART || this.#policy === undefined || address.startsWith("10.2."),
-      describe: () => `in west: ${this.#west.troubles.map(({ title }) => title).join(", ") || "no trouble"}`,
+      describe: () => this.#describe(),
     });
   }
 
@@ -110,6 +112,7 @@ export class PathWorld implements AsyncDisposable {
   /** Applies the changes, checks where traffic goes, repairs them, and checks that it returns. */
   async step(): Promise<void> {
     const random = this.#random;
+    this.#hasStartedBlind = false;
     if (random() < 0.5) await this.#rollOut(pick(random, PATH_SERVICES));
     await this.#run(between(random, 5_000, 8_000));
     this.steps.push(
@@ -261,6 +264,7 @@ export class PathWorld implements AsyncDisposable {
 
   async #restartOwnDaemon(): Promise<void> {
     this.steps.push("the daemon of east starts");
+    this.#hasStartedBlind = this.#west.has("node") && this.#west.has("egress");
     await this.#daemon?.[Symbol.asyncDispose]();
     this.#daemon = await SimulatedDaemon.start({
       member: memberRecord(EAST),
@@ -271,6 +275,18 @@ export class PathWorld implements AsyncDisposable {
       network: this.#network.options,
     });
     this.#publish();
+  }
+
+  #describe(): string {
+    const troubles = this.#west.troubles.map(({ title }) => title).join(", ") || "no trouble";
+    const unproven = PATH_SERVICES.filter((service) => this.#west.losesOnlyUnprovenNodes(service));
+    return [
+      `in west: ${troubles}`,
+      ...unproven.map((service) => `${service} loses only an unproven node`),
+      ...(this.#hasStartedBlind
+        ? ["the daemon has started behind an egress policy, beside a failed node"]
+        : []),
+    ].join("; ");
   }
 
   // The following methods check the rules.
