@@ -44,7 +44,7 @@ test("the page shows a working path, explains a service, and forecasts the loss 
   await untilPathWorks();
   await page.locator('#connections [title="west to east: connected, path working"]').waitFor();
   await page.getByRole("checkbox", { name: "east", exact: true }).check();
-  await untilText(page, "#what-if", /1 would have no endpoints.*shop\/orders/);
+  await untilText(page, "#what-if", /1 service would have no endpoints.*shop\/orders/);
   await click(page, "Why? shop/orders");
   await untilText(page, "dialog pre", /east/);
   await click(page, "Close");
