@@ -22,8 +22,8 @@ export function plansOf(imported: ImportedService): readonly Plan[] {
 /** The clusters of a resolved service, as its plans have received them. */
 export function candidatesOf({ clusters, failover }: ImportedService): readonly Candidate[] {
   return clusters.map((exporter) => {
-    const { eligibility = { kind: "serving" }, weight = DEFAULT_WEIGHT } = exporter;
+    const { eligibility = { kind: "serving" }, weight = DEFAULT_WEIGHT, failsProbes = false } = exporter;
     const policyTier = failover === undefined ? ONE_TIER : exporter.policyTier;
-    return { imported: exporter, eligibility, policyTier, weight };
+    return { imported: exporter, eligibility, policyTier, weight, failsProbes };
   });
 }
