@@ -85,14 +85,15 @@ export class PathNetwork {
 
   /**
    * Whether all failed pods of a service are on failed nodes that the daemon cannot prove to have failed: the service responds nowhere,
-   * at most one other service of such a node responds elsewhere, and another node has a silent pod too.
+   * at most one other service of such a node responds elsewhere, and a service that responds nowhere has a silent pod on another node.
    */
   losesOnlyUnprovenNodes(service: ServiceName): boolean {
     const responds = (pods: readonly Endpoint[]) => pods.some((pod) => this.resultAt(pod) === "accepted");
+    const isSilent = (pod: Endpoint) => !["accepted", "refused"].includes(this.resultAt(pod));
     const all = [...this.pods.values()];
     const isUnproven = ({ node }: Endpoint) =>
       all.filter((pods) => pods.some((pod) => pod.node === node) && responds(pods)).length < 2 &&
-      all.flat().some((pod) => pod.node !== node && !["accepted", "refused"].includes(this.resultAt(pod)));
+      all.some((pods) => !responds(pods) && pods.some((pod) => pod.node !== node && isSilent(pod)));
     const pods = this.pods.get(service)!;
     const failed = pods.filter((pod) => this.troublesOf(service, pod).length > 0);
     const hasOnlyLostNode = (pod: Endpoint) =>

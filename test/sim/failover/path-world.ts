@@ -67,7 +67,7 @@ export class PathWorld implements AsyncDisposable {
   /** The services whose working pods may by now be avoided: see {@link PathWorld.#isAmbiguous} and {@link PathWorld.#mayLeave}. */
   readonly #mayAvoidWorking = new Set<ServiceName>();
   #daemon: SimulatedDaemon | undefined;
-  /** Whether the daemon has started during this step, while a node had failed and an egress policy hid all of west. */
+  /** Whether the daemon has started during this step, while an egress policy hid the failure of a node. */
   #hasStartedBlind = false;
 
   /** With `hasProbe`, the policy of shop/cart has a probe, and programs may hang. */
@@ -264,7 +264,8 @@ export class PathWorld implements AsyncDisposable {
 
   async #restartOwnDaemon(): Promise<void> {
     this.steps.push("the daemon of east starts");
-    this.#hasStartedBlind = this.#west.has("node") && this.#west.has("egress");
+    this.#hasStartedBlind =
+      this.#west.has("egress") && PATH_SERVICES.some((service) => this.#west.losesOnlyUnprovenNodes(service));
     await this.#daemon?.[Symbol.asyncDispose]();
     this.#daemon = await SimulatedDaemon.start({
       member: memberRecord(EAST),
@@ -284,7 +285,7 @@ export class PathWorld implements AsyncDisposable {
       `in west: ${troubles}`,
       ...unproven.map((service) => `${service} loses only an unproven node`),
       ...(this.#hasStartedBlind
-        ? ["the daemon has started behind an egress policy, beside a failed node"]
+        ? ["the daemon has started behind an egress policy, beside an unproven node"]
         : []),
     ].join("; ");
   }
