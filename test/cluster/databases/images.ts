@@ -65,11 +65,11 @@ function installKafka(): Promise<string> {
       folder: into,
     });
     await run(
-      "/usr/bin/javac",
-      ["-proc:none", "-cp", `${libraries}/*`, "-d", `${into}/opt/client`, client],
+      "javac",
+      ["--release", "25", "-proc:none", "-cp", `${libraries}/*`, "-d", `${into}/opt/client`, client],
       SLOW,
     );
-    await run("/usr/bin/jlink", ["--add-modules", JAVA_MODULES, "--output", `${into}/opt/java`], SLOW);
+    await run("jlink", ["--add-modules", JAVA_MODULES, "--output", `${into}/opt/java`], SLOW);
     await run(`${into}/opt/java/bin/java`, ["-Xshare:dump"], SLOW);
   });
 }

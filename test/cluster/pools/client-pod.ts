@@ -28,7 +28,7 @@ const COMMANDS = {
   go: programs.go,
   node: `${process.execPath} ${SOURCES}/clients-process.ts`,
   python: `${programs.python} ${SOURCES}/clients.py`,
-  java: `/usr/bin/java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djavax.net.ssl.trustStore=${TLS.javaStore} -cp ${programs.javaClasses} Clients`,
+  java: `${programs.java} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djavax.net.ssl.trustStore=${TLS.javaStore} -cp ${programs.javaClasses} Clients`,
 };
 
 /** The kind of each client, and the program that has it. */

@@ -48,7 +48,16 @@ export function deploymentOf({
   podSpec,
 }: Workload): object {
   const labels = { app: name };
-  const paths = ["/usr", "/etc", PROJECT, process.execPath, dirname(programs.javaClasses), SHARED];
+  const runtimes = programs.runtimeFolders.filter((folder) => !`${folder}/`.startsWith("/usr/"));
+  const paths = [
+    "/usr",
+    "/etc",
+    PROJECT,
+    process.execPath,
+    dirname(programs.javaClasses),
+    ...runtimes,
+    SHARED,
+  ];
   const container = {
     name,
     image: IMAGE,

@@ -9,11 +9,14 @@ import { cached } from "../programs/cache.ts";
 export const SOURCES = join(import.meta.dirname, "programs");
 const SLOW = { timeoutMs: 600_000 };
 
-/** Paths in the cache. */
+/** Paths on this machine. */
 export interface InstalledPrograms {
   readonly go: string;
   readonly python: string;
+  readonly java: string;
   readonly javaClasses: string;
+  /** The installations of Python and Java, which may be outside `/usr`. */
+  readonly runtimeFolders: readonly string[];
 }
 
 /** Builds the programs and installs their libraries, unless they are in the cache. */
@@ -21,14 +24,18 @@ export async function installPrograms(): Promise<InstalledPrograms> {
   const [go, environment, javaClasses] = await Promise.all([
     buildProgram("pools", undefined, log, new AbortController().signal),
     cachedFrom("requirements.txt", async (file, into) => {
-      await run("/usr/bin/python3", ["-m", "venv", into], SLOW);
+      await run("python3", ["-m", "venv", into], SLOW);
       await run(`${into}/bin/pip`, ["install", "--only-binary", ":all:", "--requirement", file], SLOW);
     }),
     cachedFrom("Clients.java", async (file, into) => {
-      await run("/usr/bin/javac", ["-d", into, file], SLOW);
+      await run("javac", ["--release", "25", "-d", into, file], SLOW);
     }),
   ]);
-  return { go, python: `${environment}/bin/python`, javaClasses };
+  const python = `${environment}/bin/python`;
+  const pythonHome = (await run(python, ["-c", "import sys; print(sys.base_prefix)"])).trim();
+  const properties = await run("sh", ["-c", "java -XshowSettings:properties -version 2>&1"]);
+  const javaHome = /java\.home = (.+)/.exec(properties)![1]!;
+  return { go, python, java: `${javaHome}/bin/java`, javaClasses, runtimeFolders: [pythonHome, javaHome] };
 }
 
 function cachedFrom(name: string, make: (file: string, into: string) => Promise<void>): Promise<string> {

@@ -1,7 +1,7 @@
 // Builds programs of the test clusters: etcd, and Kubernetes where it cannot be installed. See build.ts.
 module causeway.dev/test/cluster/programs
 
-go 1.26.0
+go 1.27.0
 
 replace (
 	k8s.io/api => k8s.io/api v0.36.3

@@ -33,7 +33,7 @@ export function requireMachine(): void {
       (program) =>
         `${program.name} is missing; it is needed ${program.use}: install it (Debian: apt-get install ${program.package}).`,
     ),
-    ...(isOnPath("go") ? [] : ["go is missing; it builds what runs the pods: install Go 1.26 or newer."]),
+    ...(isOnPath("go") ? [] : ["go is missing; it builds what runs the pods: install Go 1.27 or newer."]),
   ];
   if (problems.length > 0) throw new HarnessError(problems.join("\n"), { isUsageError: true });
 }

@@ -1,7 +1,7 @@
 // This module pins the controllers of cert-manager for install/cert-manager.bare.ts.
 module causeway.dev/test/cluster/cert-manager
 
-go 1.26.0
+go 1.27.0
 
 require github.com/cert-manager/cert-manager v1.21.3
 

@@ -1,7 +1,7 @@
 // This module pins the controllers of Cluster API for install/cluster-api.bare.ts.
 module causeway.dev/test/cluster/cluster-api
 
-go 1.26.0
+go 1.27.0
 
 tool sigs.k8s.io/cluster-api/core
 

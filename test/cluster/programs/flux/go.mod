@@ -1,7 +1,7 @@
 // Builds the source and kustomize controllers of Flux 2.9 for their test.
 module causeway.dev/test/flux
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/fluxcd/kustomize-controller

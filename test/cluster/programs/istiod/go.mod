@@ -1,6 +1,6 @@
 module causeway.dev/test/istiod
 
-go 1.26.0
+go 1.27.0
 
 tool istio.io/istio/pilot/cmd/pilot-discovery
 

@@ -1,7 +1,7 @@
 // Builds Karmada and Fleet for their tests. With one module, the libraries of Kubernetes are compiled only once.
 module causeway.dev/test/karmada-fleet
 
-go 1.26.7
+go 1.27.0
 
 tool (
 	github.com/karmada-io/karmada/cmd/aggregated-apiserver

@@ -2,7 +2,7 @@
 // programs share their compiled libraries.
 module causeway.dev/test/cluster/kube-router
 
-go 1.26.0
+go 1.27.0
 
 require (
 	k8s.io/apimachinery v0.37.1
