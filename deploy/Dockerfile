@@ -2,7 +2,7 @@
 # `npm run release` builds the image without Docker: see release/README.md.
 # The image gets the system libraries of this release of Debian. .github/workflows/release.yaml uses the same one.
 # The node agent needs its version of nft: see release/base-layer.ts.
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends binutils libatomic1
 WORKDIR /source
 COPY package.json package-lock.json ./

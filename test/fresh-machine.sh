@@ -2,13 +2,13 @@
 # Runs a command after `npm ci` as a new user would: in a copy of the last commit whose path has a space, without root,
 # kubectl and dig, and with the Node.js and npm that the options name. The script itself needs root, to become that user.
 set -euo pipefail
-usage='Usage: test/fresh-machine.sh [--node 20] [--npm 10] [--archive] [--ignore-scripts] [--no-ipv6] COMMAND...
+usage='Usage: test/fresh-machine.sh [--node 26] [--npm 11] [--archive] [--ignore-scripts] [--no-ipv6] COMMAND...
 
   --archive         use an archive without the Git history, instead of a clone
   --ignore-scripts  set ignore-scripts=true for npm
   --no-ipv6         run the command in a network namespace that has only 127.0.0.1'
 
-node=20 npm=10 is_archive=false ignores_scripts=false
+node=26 npm=11 is_archive=false ignores_scripts=false
 network=()
 while [[ ${1:---help} = --* ]]; do
   case "${1:-}" in

@@ -63,7 +63,7 @@ async function runCi(stages: readonly string[], failing = ""): Promise<string> {
   cpSync(`${PROJECT}.ci`, `${clone.path}/.ci`, { recursive: true });
   cpSync(`${PROJECT}${RELEASE_LIST}`, `${clone.path}/${RELEASE_LIST}`);
   const script = `npm() { echo "npm $*"; [ "$*" != "${failing}" ]; }
-    bash() { shift 5; "$@"; }; git() { :; }; tar() { :; }; nice() { :; }; apt-get() { :; }; source "$0"`;
+    bash() { shift; "$@"; }; git() { :; }; tar() { :; }; nice() { :; }; apt-get() { :; }; source "$0"`;
   return await runTool("bash", ["-c", script, `${clone.path}/.ci/run`, ...stages]);
 }
 
