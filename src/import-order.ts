@@ -166,7 +166,8 @@ function forbidDemo(files: string, folder: string): OxlintOverride {
 const { $schema: _, ...rules } = base;
 
 export default defineConfig({
-  ...(rules as OxlintConfig),
+  // The types of imported JSON have no tuples.
+  ...(rules as unknown as OxlintConfig),
   overrides: [
     ...FOLDERS.flat().flatMap(restrictFolder),
     // A forecast calls the resolver, so this sub-folder is above its parent.

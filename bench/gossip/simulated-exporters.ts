@@ -59,7 +59,7 @@ function chunksOf(log: Origin, common: LogState): readonly BulkChunk[] {
   const state = { ...common, head: log.head(common.tree) };
   const records = [...common.tree.records()].sort((a, b) => a.key.charCodeAt(0) - b.key.charCodeAt(0));
   const chunks: BulkChunk[] = [];
-  for (let at = 0; at < records.length; ) {
+  for (let at = 0; at < records.length;) {
     const end = endOfChunk(records, at, GOSSIP_LIMITS.chunkBytes);
     const chunk = records.slice(at, end);
     const isLast = end === records.length;

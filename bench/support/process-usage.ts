@@ -47,7 +47,7 @@ function busySecondsOf(pid: number): number {
 }
 
 export async function untilAtRest(pid: number): Promise<void> {
-  for (let before = busySecondsOf(pid); ; ) {
+  for (let before = busySecondsOf(pid); ;) {
     await sleep(1_000);
     const now = busySecondsOf(pid);
     if (now - before < AT_REST_CORES) return;

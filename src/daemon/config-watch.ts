@@ -6,8 +6,7 @@ import { fileVersion } from "../runtime/read-file.ts";
 
 /** How the configuration file differs from the settings in use. */
 export type ConfigChange =
-  | { readonly kind: "changed"; readonly keys: readonly string[] }
-  | { readonly kind: "invalid" };
+  { readonly kind: "changed"; readonly keys: readonly string[] } | { readonly kind: "invalid" };
 
 /** Compares the configuration file with the settings that the daemon read at its start. */
 export class ConfigWatch {

@@ -12,8 +12,7 @@ import { RCODE_NOERROR, RCODE_NXDOMAIN, RCODE_REFUSED, RCODE_SERVFAIL } from "./
  * - `lost`: no reply in time.
  */
 export type Forwarding =
-  | { readonly kind: "forwarded" }
-  | { readonly kind: "wrong" | "lost"; readonly reason: string };
+  { readonly kind: "forwarded" } | { readonly kind: "wrong" | "lost"; readonly reason: string };
 
 const TIMEOUT_MS = 2_000;
 const RCODE_NAMES = new Map([

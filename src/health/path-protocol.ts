@@ -32,8 +32,7 @@ export const MAX_PROOFS_PER_SOURCE = 100;
 
 /** The result of a path check. `unknown` means that the attempt failed for a reason in this process, and says nothing about the path. */
 export type Outcome =
-  | { readonly kind: "responded" | "unknown" }
-  | { readonly kind: "failed"; readonly error: string };
+  { readonly kind: "responded" | "unknown" } | { readonly kind: "failed"; readonly error: string };
 
 const RESPONDED: Outcome = { kind: "responded" };
 const UNKNOWN: Outcome = { kind: "unknown" };

@@ -9,7 +9,7 @@ export function readFileAtMost(file: string | number, maxBytes: number): Buffer 
   const descriptor = typeof file === "number" ? file : openSync(file, "r");
   try {
     const buffer = Buffer.allocUnsafe(maxBytes + 1);
-    for (let length = 0; length <= maxBytes; ) {
+    for (let length = 0; length <= maxBytes;) {
       const count = readSync(descriptor, buffer, length, buffer.length - length, null);
       if (count === 0) return buffer.subarray(0, length);
       length += count;

@@ -13,11 +13,11 @@ import { OTLPTraceExporter } from "@opentelemetry/exporter-trace-otlp-http";
 import { detectResources, envDetector, resourceFromAttributes } from "@opentelemetry/resources";
 import {
   AlwaysOnSampler,
-  BasicTracerProvider,
   BatchSpanProcessor,
   RandomIdGenerator,
   type SpanExporter,
-} from "@opentelemetry/sdk-trace-base";
+  TracerProvider,
+} from "@opentelemetry/sdk-trace";
 import type { Logger } from "pino";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { ChangeTrace } from "./service-trace.ts";
@@ -39,7 +39,7 @@ export interface SpanSenderOptions {
 /** Sends finished changes as spans over OTLP/HTTP. The daemon loads this module only if tracing is on. */
 export class SpanSender implements AsyncDisposable {
   readonly #options: SpanSenderOptions;
-  readonly #provider: BasicTracerProvider;
+  readonly #provider: TracerProvider;
   readonly #tracer: Tracer;
   /** Fixed ids for the next span; undefined for random ids. The SDK takes ids only from `idGenerator`, which reads this field. */
   #nextIds: SpanContext | undefined;
@@ -48,7 +48,7 @@ export class SpanSender implements AsyncDisposable {
     const { cluster, replica, version } = options;
     const random = new RandomIdGenerator();
     this.#options = options;
-    this.#provider = new BasicTracerProvider({
+    this.#provider = new TracerProvider({
       resource: resourceFromAttributes({
         "service.name": "causeway",
         "service.version": version,
@@ -60,7 +60,7 @@ export class SpanSender implements AsyncDisposable {
         generateTraceId: () => this.#nextIds?.traceId ?? random.generateTraceId(),
         generateSpanId: () => this.#nextIds?.spanId ?? random.generateSpanId(),
       },
-      spanProcessors: [new BatchSpanProcessor(createExporter(options))],
+      spanProcessors: [new BatchSpanProcessor({ exporter: createExporter(options) })],
     });
     this.#tracer = this.#provider.getTracer("causeway", version);
   }

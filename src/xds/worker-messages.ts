@@ -14,8 +14,7 @@ export interface ThreadSettings {
 export type TargetEndpoints = ReadonlyMap<string, readonly Priority[]>;
 
 export type ToThread =
-  | { readonly kind: "endpoints"; readonly targets: TargetEndpoints }
-  | { readonly kind: "close" };
+  { readonly kind: "endpoints"; readonly targets: TargetEndpoints } | { readonly kind: "close" };
 
 export type FromThread =
   | { readonly kind: "listening"; readonly address: HostPort }

@@ -18,7 +18,7 @@ const OTHER_VALUES = "auto none East_1 east.eu 020 -0 1e-1 .5 TRUE off debug htt
 const SEPARATORS = [",", ", ", " ", "\t", "\n", "\u00a0", "\ufeff"];
 const WORDS = [...ADDRESSES.split(" "), ...OTHER_VALUES.split(" "), ...SEPARATORS];
 
-test("the chart's patterns accept each text that the daemon accepts", () => {
+test("the chart's patterns accept each text that the daemon accepts", async () => {
   const settings = NAMED_SETTINGS.flatMap((setting) => {
     const pattern = patternOf(setting);
     return pattern === undefined ? [] : { ...setting, pattern: new RegExp(pattern) };
@@ -28,7 +28,7 @@ test("the chart's patterns accept each text that the daemon accepts", () => {
     for (const setting of settings)
       if (setting.parse(text).kind === "value") assert.match(text, setting.pattern, setting.key);
   };
-  fc.assert(fc.property(fc.array(fc.constantFrom(...WORDS), { minLength: 1, maxLength: 3 }), check), {
+  await fc.assert(fc.property(fc.array(fc.constantFrom(...WORDS), { minLength: 1, maxLength: 3 }), check), {
     numRuns: 3_000,
   });
 });

@@ -140,10 +140,10 @@ const situations = fc.record({
   ),
 });
 
-test("A and SRV answers, the policy's status and the explanation agree", () => {
+test("A and SRV answers, the policy's status and the explanation agree", async () => {
   const dns = InProcess.of([]);
   const isClose = (a: number, b: number) => Math.abs(a - b) < 0.005;
-  fc.assert(
+  await fc.assert(
     fc.property(situations, ({ counts, silentMinutes, rules }) => {
       const endpoints = counts.map(([ready, unready], at) => pods(at, ready, ready + unready));
       const facts = [silentMinutes === 0 ? makeFacts(WEST) : silentFor(WEST, silentMinutes * MINUTE_MS)];

@@ -130,7 +130,7 @@ function zoneAt(questionBytes: Uint8Array): number {
 /** Returns a name in the zone that has exactly this many bytes, including the root label. */
 function longName(totalBytes: number): string {
   const labels: string[] = [];
-  for (let left = totalBytes - name(ZONE).length; left > 0; ) {
+  for (let left = totalBytes - name(ZONE).length; left > 0;) {
     const size = left > 64 ? Math.min(64, left - 2) : left;
     labels.push("x".repeat(size - 1));
     left -= size;

@@ -19,7 +19,7 @@ class BusyStream {
   flow(): void {
     while (!this.isPaused) {
       this.#reads.beforeFrame();
-      for (const endMs = performance.now() + 5; performance.now() < endMs; );
+      for (const endMs = performance.now() + 5; performance.now() < endMs;);
       this.frames += 1;
       this.#reads.afterFrame(this, this.#channel);
     }

@@ -19,7 +19,7 @@ test("GrpcLink.finish delivers buffered frames before it reports the end", async
   link.listen({
     opened: () => {},
     frame: (bytes) => {
-      for (const endMs = performance.now() + 10; performance.now() < endMs; );
+      for (const endMs = performance.now() + 10; performance.now() < endMs;);
       events.push(String(bytes[0]));
     },
     drained: () => {},

@@ -15,7 +15,7 @@ async function bytesInFlight(proxy: DelayProxy, direction: Direction, link: Link
   const before = proxy.bytesRead(direction);
   const inFlight = () => proxy.bytesRead(direction) - before;
   // Many turns of the event loop without a byte show that the windows are full.
-  for (let quietTurns = 0, last = 0; quietTurns < 100; ) {
+  for (let quietTurns = 0, last = 0; quietTurns < 100;) {
     while (link.send(Buffer.alloc(16_384)));
     await new Promise((resolve) => setTimeout(resolve, 1));
     quietTurns = inFlight() === last ? quietTurns + 1 : 0;

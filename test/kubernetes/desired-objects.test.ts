@@ -54,8 +54,8 @@ function stored(object: WritableObject, labels: Readonly<Record<string, string>>
   };
 }
 
-test("isImportAsDesired is true for every result of importObject", () => {
-  fc.assert(
+test("isImportAsDesired is true for every result of importObject", async () => {
+  await fc.assert(
     fc.property(imported, imported, others, schema, (before, now, labels, fields) => {
       const old = readImport(stored(importObject(desiredImport(before), undefined, fields), labels));
       const desired = desiredImport(now);
@@ -69,8 +69,8 @@ test("isImportAsDesired is true for every result of importObject", () => {
   );
 });
 
-test("importObject removes labels and annotations that are no longer exported", () => {
-  fc.assert(
+test("importObject removes labels and annotations that are no longer exported", async () => {
+  await fc.assert(
     fc.property(imported, imported, (before, now) => {
       const old = readImport(stored(importObject(desiredImport(before), undefined, undefined)));
       const next = readImport(stored(importObject(desiredImport(now), old, undefined)));
@@ -96,8 +96,8 @@ test("importObject has an empty list of ports, which the CRD requires", () => {
   assert.deepEqual(fields(importObject(desiredImport(headless), undefined, undefined).spec).ports, []);
 });
 
-test("isDerivedAsDesired is true for every result of derivedObject", () => {
-  fc.assert(
+test("isDerivedAsDesired is true for every result of derivedObject", async () => {
+  await fc.assert(
     fc.property(imported, imported, fc.boolean(), (before, now, isRefused) => {
       const [first, desired] = [desiredService(before), desiredService(now)];
       if (first === undefined || desired === undefined) return;

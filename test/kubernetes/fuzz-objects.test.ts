@@ -87,7 +87,7 @@ function importAll(
   return imported;
 }
 
-test("any ServiceExport, Service, EndpointSlice and Node give a refusal, or a record that peers accept", () => {
+test("any ServiceExport, Service, EndpointSlice and Node give a refusal, or a record that peers accept", async () => {
   const objects = mutationsOf({
     exported: {
       metadata,
@@ -143,11 +143,11 @@ test("any ServiceExport, Service, EndpointSlice and Node give a refusal, or a re
     encodeService(decision.state.record);
     importAll([{ ...decision.state, record: { ...decision.state.record, service: CART } }]);
   };
-  fc.assert(fc.property(objects, check), RUNS);
+  await fc.assert(fc.property(objects, check), RUNS);
   assert(exportCount > RUNS.numRuns / 3);
 });
 
-test("any slice, annotation and ServiceImport can be restored, resolved and written again", () => {
+test("any slice, annotation and ServiceImport can be restored, resolved and written again", async () => {
   const externalAddresses = {
     kind: "NodePort",
     addresses: [{ family: "IPv4", address: "192.0.2.1" }],
@@ -212,10 +212,10 @@ test("any slice, annotation and ServiceImport can be restored, resolved and writ
     refusedDistributionOf(derived);
     if (derived !== undefined) unusedObject(derived, TIME);
   };
-  fc.assert(fc.property(objects, check), RUNS);
+  await fc.assert(fc.property(objects, check), RUNS);
 });
 
-test("any FailoverPolicy is applied or reported as invalid", () => {
+test("any FailoverPolicy is applied or reported as invalid", async () => {
   const selector = {
     matchLabels: { team: "a" },
     matchExpressions: [{ key: "a", operator: "In", values: ["b"] }],
@@ -250,10 +250,10 @@ test("any FailoverPolicy is applied or reported as invalid", () => {
     const imported = importAll(states, { failover: wishes({ policies, labels: { team: "a", a: "b" } }) });
     reportPolicy({ policy, problems, services: [imported], members: [], self: EAST });
   };
-  fc.assert(fc.property(mutationsOf(spec), check), RUNS);
+  await fc.assert(fc.property(mutationsOf(spec), check), RUNS);
 });
 
-test("any ClusterSetMember can be read", () => {
+test("any ClusterSetMember can be read", async () => {
   const until = { deadline: TIME, expiresAt: "2030-01-01T00:00:00Z", reason: "work" };
   const members = mutationsOf({
     metadata: { name: "west", labels: { tier: "a" } },
@@ -290,5 +290,5 @@ test("any ClusterSetMember can be read", () => {
     readConnections([member], EAST);
     notJoinedStatus(member, [EAST], NOW_MS);
   };
-  fc.assert(fc.property(members, check), RUNS);
+  await fc.assert(fc.property(members, check), RUNS);
 });

@@ -412,7 +412,9 @@ async function remake(
   await eventually(async () => assert.equal(await api.get(CRDS, name), undefined));
   await between();
   await api.create(CRDS, definition);
-  await eventually(async () => void (await api.list(kind, "none"))); // The API server serves a new CRD after a moment.
+  await eventually(async () => {
+    await api.list(kind, "none");
+  }); // The API server serves a new CRD after a moment.
 }
 
 function spec(changed: Json): (object: Json) => void {

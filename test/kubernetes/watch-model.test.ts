@@ -168,7 +168,7 @@ class Replay {
 test("Informer has the objects of the API server after any faults, and has reported each change", async () => {
   const steps = fc.array(STEP, { minLength: 1, maxLength: 60 });
   await fc.assert(
-    fc.asyncProperty(steps, fc.integer({ min: 1, max: 4 }), async (run, pageSize) => {
+    fc.property(steps, fc.integer({ min: 1, max: 4 }), async (run, pageSize) => {
       const world: World = { api: new ModelApi(), clock: new VirtualClock(), restore: undefined };
       const { api, clock } = world;
       const replay = new Replay();

@@ -77,7 +77,7 @@ export class World extends Clusterset implements AsyncDisposable {
   async stop(): Promise<void> {
     const closed = this.close().then(() => true);
     // Running writes must end first, and they wait for the virtual clock.
-    for (let isClosed = false; !isClosed; ) {
+    for (let isClosed = false; !isClosed;) {
       isClosed = await Promise.race([closed, this.clock.advance(1_000).then(() => false)]);
     }
   }

@@ -53,7 +53,7 @@ test("EndpointSet keeps a limited number of endpoints at one address, the ready 
   assert.equal(kept.filter(({ ready }) => ready).length, 10);
 });
 
-test("EndpointSet returns the same sorted list for any order of the endpoints", () => {
+test("EndpointSet returns the same sorted list for any order of the endpoints", async () => {
   const endpoint = fc
     .tuple(
       fc.nat(1),
@@ -66,7 +66,7 @@ test("EndpointSet returns the same sorted list for any order of the endpoints", 
     );
   const describe = (endpoints: readonly Endpoint[]) =>
     endpoints.map((each) => ({ ...each, ports: each.ports.map(({ name }) => name).sort() }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(endpoint, { maxLength: 200, size: "max" }), (endpoints) => {
       const sorted = collect(endpoints).sorted();
       assert.deepEqual(sorted, sortEndpoints(sorted));

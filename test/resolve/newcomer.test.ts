@@ -13,8 +13,8 @@ function seenAt(nowMs: number, state: ServiceExportState): ServiceExportState {
   return { ...state, countsFromMs };
 }
 
-test("resolveService keeps type, ports, families and addresses when a later export claims to be older", () => {
-  fc.assert(
+test("resolveService keeps type, ports, families and addresses when a later export claims to be older", async () => {
+  await fc.assert(
     fc.property(exportStates, clusterIps, fc.nat(NOW_MS - 60_000), (states, ips, claimedMs) => {
       const [newcomer, ...incumbents] = states;
       if (newcomer === undefined || incumbents.length === 0) return;

@@ -211,7 +211,7 @@ test("a tier spills as much for failed pods behind a load balancer as for others
     assert.deepEqual(sharesWith(behind(west, 1)), sharesWith(west));
 });
 
-test("Istio, xDS and explain have the same intended shares", () => {
+test("Istio, xDS and explain have the same intended shares", async () => {
   const cluster = fc.record({
     ready: fc.integer({ min: 0, max: 12 }),
     failed: fc.integer({ min: 0, max: 6 }),
@@ -228,7 +228,7 @@ test("Istio, xDS and explain have the same intended shares", () => {
     { ...IN_ORDER, mode: "activePassive", minReady: 3 },
     { tiers: [{ kind: "ownCluster" }] },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(cluster, cluster, cluster), policy, fc.boolean(), (drawn, rules, hasHints) => {
       const states = drawn.map(({ ready, failed, addresses }, at) => {
         const { cluster: id, endpoints } = pods(CLUSTERS[at]!, ready, ready + failed);

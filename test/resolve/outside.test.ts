@@ -113,9 +113,9 @@ test("resolveOutside lets the policy choose among the clusters that opted in", (
   assert.match(clusterOf(name, EAST).because, /lacks the annotation/);
 });
 
-test("resolveOutside never lists an address of a cluster that has not opted in, or that is not ready", () => {
+test("resolveOutside never lists an address of a cluster that has not opted in, or that is not ready", async () => {
   const values = fc.array(fc.constantFrom(undefined, "Pods", "LoadBalancer"), { minLength: 4, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(exportStates, clusterFacts, values, fc.boolean(), (plain, facts, value, hasPolicy) => {
       const states = plain.map((state, at) => ({
         ...state,

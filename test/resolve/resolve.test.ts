@@ -21,8 +21,8 @@ import {
   WEST,
 } from "./builders.ts";
 
-test("resolveService does not depend on the order of the states", () => {
-  fc.assert(
+test("resolveService does not depend on the order of the states", async () => {
+  await fc.assert(
     fc.property(exportStates, clusterFacts, clusterIps, fc.integer(), (states, facts, ips, seed) => {
       const setting = { facts, clusterIps: ips };
       const shuffled = states.toSorted((a, b) => weigh(a.cluster, seed) - weigh(b.cluster, seed));
@@ -35,8 +35,8 @@ function weigh(text: string, seed: number): number {
   return Array.from(text).reduce((sum, char) => Math.imul(sum ^ char.charCodeAt(0), 0x01000193), seed);
 }
 
-test("resolveService has the values of the oldest export, except for ports and families", () => {
-  fc.assert(
+test("resolveService has the values of the oldest export, except for ports and families", async () => {
+  await fc.assert(
     fc.property(exportStates, (states) => {
       const imported = resolve(states);
       const winner = imported.clusters[0]!.record;
@@ -55,8 +55,8 @@ test("resolveService has the values of the oldest export, except for ports and f
   );
 });
 
-test("resolveService has the same result in every cluster (KEP-1645, Conflict resolution)", () => {
-  fc.assert(
+test("resolveService has the same result in every cluster (KEP-1645, Conflict resolution)", async () => {
+  await fc.assert(
     fc.property(exportStates, (states) => {
       const { clusters: east, importer: _east, ...inEast } = resolve(states, { self: EAST });
       const { clusters: west, importer: _west, ...inWest } = resolve(states, { self: WEST });
@@ -69,8 +69,8 @@ test("resolveService has the same result in every cluster (KEP-1645, Conflict re
   );
 });
 
-test("resolveService lets a younger export remove an IP family, but no other endpoints or ports (KEP-1645, Global Properties)", () => {
-  fc.assert(
+test("resolveService lets a younger export remove an IP family, but no other endpoints or ports (KEP-1645, Global Properties)", async () => {
+  await fc.assert(
     fc.property(exportStates, clusterIps, (states, ips) => {
       const after = resolve(states, { clusterIps: ips });
       const youngest = after.clusters.at(-1)!.cluster;
@@ -100,8 +100,8 @@ function waysThrough(imported: ImportedService): ReadonlyMap<string, IpFamily> {
   return ways;
 }
 
-test("resolveService keeps only endpoint ports that the import has", () => {
-  fc.assert(
+test("resolveService keeps only endpoint ports that the import has", async () => {
+  await fc.assert(
     fc.property(exportStates, (states) => {
       const imported = resolve(states);
       for (const { record, endpoints } of imported.clusters) {

@@ -3,13 +3,13 @@ import { test } from "node:test";
 import { DeadlineHeap } from "../../src/runtime/deadline-heap.ts";
 import * as fc from "../support/fast-check.ts";
 
-test("DeadlineHeap.takeDue returns items in the order of a sorted list after any changes", () => {
+test("DeadlineHeap.takeDue returns items in the order of a sorted list after any changes", async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant("set" as const), item: fc.nat(15), atMs: fc.nat(50) }),
     fc.record({ kind: fc.constant("delete" as const), item: fc.nat(15), atMs: fc.constant(0) }),
     fc.record({ kind: fc.constant("take" as const), item: fc.constant(0), atMs: fc.nat(60) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const deadlines = new DeadlineHeap<number>();
       const model = new Map<number, number>();

@@ -6,7 +6,7 @@
 export function shrink<T>(all: readonly T[], fails: (some: readonly T[]) => boolean): readonly T[] {
   if (all.length > 0 && fails([])) return [];
   let left = all;
-  for (let size = Math.ceil(left.length / 2); left.length > 1; ) {
+  for (let size = Math.ceil(left.length / 2); left.length > 1;) {
     const smaller = withoutOne(left, size, fails);
     if (smaller !== undefined) left = smaller;
     else if (size === 1) break;

@@ -20,7 +20,7 @@ const OBSERVER = "c0000";
 function injectStalls(set: Simulation, { maxMs, maxGapMs }: Stalls, forMs: number, seed: string): void {
   const random = seededRandom(seed);
   for (const { name } of set.clusters)
-    for (let atMs = 0; atMs < forMs; ) {
+    for (let atMs = 0; atMs < forMs;) {
       const stallMs = 50 + random() * (maxMs - 50);
       set.timeline.after(atMs, () => set.inject({ atMs: 0, kind: "stop", a: name, forMs: stallMs }));
       atMs += stallMs + 20 + random() * maxGapMs;

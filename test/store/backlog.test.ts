@@ -41,8 +41,8 @@ const step = fc.oneof(
   fc.integer({ min: 1, max: 5 }),
 );
 
-test("Store.indexMore never shows a partial export or an older state, and finally shows all services", () => {
-  fc.assert(
+test("Store.indexMore never shows a partial export or an older state, and finally shows all services", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), (steps) => {
       const store = new Store(EAST, { ...STORE_LIMITS, changesAtOnce: 3 });
       let calls = 0;

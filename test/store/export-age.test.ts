@@ -23,8 +23,8 @@ test("countsFrom uses the current time for a new export with an old creationTime
     assert.equal(countsFrom(claimedMs, undefined, evidence), NOW_MS);
 });
 
-test("countsFrom never returns an earlier date than before for the same export", () => {
-  fc.assert(
+test("countsFrom never returns an earlier date than before for the same export", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(NOW_MS), { minLength: 1 }), (claims) => {
       let knownMs: number | undefined;
       for (const claimedMs of claims) {

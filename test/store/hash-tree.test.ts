@@ -20,8 +20,8 @@ function live(tree: HashTree): LogRecord[] {
   return [...tree.records()].filter(({ payload }) => payload !== undefined);
 }
 
-test("HashTree.root depends only on the records, not on the order of changes", () => {
-  fc.assert(
+test("HashTree.root depends only on the records, not on the order of changes", async () => {
+  await fc.assert(
     fc.property(history, (changes) => {
       const grown = apply(changes);
       const built = HashTree.empty.with(live(grown).reverse());
@@ -62,8 +62,8 @@ test("HashTree.root does not depend on versions", () => {
   );
 });
 
-test("HashTree.with does not change the original tree", () => {
-  fc.assert(
+test("HashTree.with does not change the original tree", async () => {
+  await fc.assert(
     fc.property(history, change, (changes, [key, payload]) => {
       const tree = apply(changes);
       const before = [...tree.records()];
@@ -73,8 +73,8 @@ test("HashTree.with does not change the original tree", () => {
   );
 });
 
-test("HashTree.changedAfter returns later records and tombstones", () => {
-  fc.assert(
+test("HashTree.changedAfter returns later records and tombstones", async () => {
+  await fc.assert(
     fc.property(history, fc.nat(60), (changes, cursor) => {
       const found = apply(changes).changedAfter({ epoch: 1n, seq: BigInt(cursor) });
       const wanted = new Set(
@@ -85,8 +85,8 @@ test("HashTree.changedAfter returns later records and tombstones", () => {
   );
 });
 
-test("HashTree.with applies the result of changedAfter to an older tree", () => {
-  fc.assert(
+test("HashTree.with applies the result of changedAfter to an older tree", async () => {
+  await fc.assert(
     fc.property(history, fc.nat(60), (changes, cursor) => {
       const old = apply(changes.slice(0, cursor));
       const now = apply(changes);
@@ -95,8 +95,8 @@ test("HashTree.with applies the result of changedAfter to an older tree", () => 
   );
 });
 
-test("HashTree.changesSince returns exactly the differences", () => {
-  fc.assert(
+test("HashTree.changesSince returns exactly the differences", async () => {
+  await fc.assert(
     fc.property(history, history, (first, second) => {
       const before = apply(first);
       const after = second.reduce(
@@ -117,8 +117,8 @@ test("HashTree.changesSince returns exactly the differences", () => {
   );
 });
 
-test("HashTree.get finds each record by the hash of its key", () => {
-  fc.assert(
+test("HashTree.get finds each record by the hash of its key", async () => {
+  await fc.assert(
     fc.property(history, (changes) => {
       const tree = apply(changes);
       for (const each of tree.records()) assert.equal(tree.get(each.keyHash), each);
@@ -155,8 +155,8 @@ test("HashTree.withoutTombstones removes old tombstones and keeps the root hash"
   assert.equal(later.withoutTombstones({ epoch: 1n, seq: 3n }), later);
 });
 
-test("HashTree.sizeBytes is the sum of keys, payloads and 128 bytes for each record", () => {
-  fc.assert(
+test("HashTree.sizeBytes is the sum of keys, payloads and 128 bytes for each record", async () => {
+  await fc.assert(
     fc.property(history, (changes) => {
       const tree = apply(changes);
       const sum = [...tree.records()].reduce(

@@ -114,7 +114,7 @@ test("Store does not read all exports again for a change that uses no more of an
   assert.equal(east.hasLimitChanges, false);
 });
 
-test("Store always signs a log that peers accept, and a restart leaves out the same exports", () => {
+test("Store always signs a log that peers accept, and a restart leaves out the same exports", async () => {
   const limits = { services: 8, records: 26, sizeBytes: 9_000, bucketRecords: 11 };
   const step = fc.record({
     service: fc.tuple(fc.nat(2), fc.nat(5)).map(([team, name]) => `team${team}/s${name}`),
@@ -122,7 +122,7 @@ test("Store always signs a log that peers accept, and a restart leaves out the s
     endpoints: fc.constantFrom(undefined, 0, 1, 3, 100),
     isSent: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 50, size: "max" }), (steps) => {
       const [pair, restarted] = [new Pair(limits), new Pair(limits)];
       const states = new Map<string, ServiceExportState>();

@@ -34,26 +34,30 @@ function take(state: LogState | undefined, from: LogState | undefined, to: LogSt
 const change = fc.tuple(fc.nat(12), fc.option(fc.string({ maxLength: 4 }), { nil: undefined }));
 const life = fc.array(change, { minLength: 2, maxLength: 20 }).map(lives);
 
-test("mergeDelta leads to the origin's state even if states in between are skipped", () => {
-  fc.assert(
-    fc.property(life, fc.infiniteStream(fc.integer({ min: 1, max: 5 })), (states, steps) => {
-      let follower: LogState | undefined;
-      let at = -1;
-      for (const step of steps) {
-        const next = Math.min(at + step, states.length - 1);
-        const merged = take(follower, at < 0 ? undefined : states[at], states[next]!);
-        assert.equal(merged.kind, "applied");
-        follower = merged.kind === "applied" ? merged.state : follower;
-        assert.equal(follower!.tree.root(), states[next]!.tree.root());
-        at = next;
-        if (at === states.length - 1) break;
-      }
-    }),
+test("mergeDelta leads to the origin's state even if states in between are skipped", async () => {
+  await fc.assert(
+    fc.property(
+      life,
+      fc.iterator(fc.integer({ min: 1, max: 5 }), { minLength: Infinity }),
+      (states, steps) => {
+        let follower: LogState | undefined;
+        let at = -1;
+        for (const step of steps) {
+          const next = Math.min(at + step, states.length - 1);
+          const merged = take(follower, at < 0 ? undefined : states[at], states[next]!);
+          assert.equal(merged.kind, "applied");
+          follower = merged.kind === "applied" ? merged.state : follower;
+          assert.equal(follower!.tree.root(), states[next]!.tree.root());
+          at = next;
+          if (at === states.length - 1) break;
+        }
+      },
+    ),
   );
 });
 
-test("mergeDelta accepts a delta that overlaps the current state, also twice", () => {
-  fc.assert(
+test("mergeDelta accepts a delta that overlaps the current state, also twice", async () => {
+  await fc.assert(
     fc.property(life, fc.nat(), fc.nat(), (states, a, b) => {
       const [from, held] = [a % states.length, b % states.length].sort((x, y) => x - y) as [number, number];
       const last = states.at(-1)!;
@@ -63,8 +67,8 @@ test("mergeDelta accepts a delta that overlaps the current state, also twice", (
   );
 });
 
-test("deltaAfter returns the changes after every cursor of the known history", () => {
-  fc.assert(
+test("deltaAfter returns the changes after every cursor of the known history", async () => {
+  await fc.assert(
     fc.property(life, fc.nat(), fc.nat(), (states, a, b) => {
       const [first, cursor] = [a % states.length, b % states.length].sort((x, y) => x - y) as [
         number,

@@ -88,13 +88,13 @@ test("Store counts the memory of exports before it is measured, and more for tho
   assert.ok(withObjects! > 25 && withObjects! < 75, `${withObjects} services`);
 });
 
-test("Store never shows half of a postponed change, has all exports once there is room, and frees what it counted", () => {
+test("Store never shows half of a postponed change, has all exports once there is room, and frees what it counted", async () => {
   const step = fc.tuple(
     fc.nat(3),
     fc.constantFrom(undefined, 0, 2, 40, 150),
     fc.constantFrom(0, 0.72, 0.8, 0.9),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const [store, west] = [newStore(), new Origin(WEST)];
       for (const [name, count, share] of steps) {

@@ -25,8 +25,8 @@ for (const { title, a, b } of DIFFERENT) {
   test(`isSameJson detects ${title}`, () => assert.ok(!isSameJson(a, b)));
 }
 
-test("canonicalText returns JSON with the same meaning", () => {
-  fc.assert(
+test("canonicalText returns JSON with the same meaning", async () => {
+  await fc.assert(
     fc.property(fc.json(), (text) =>
       assert.ok(isSameJson(JSON.parse(canonicalText(JSON.parse(text))), JSON.parse(text))),
     ),
@@ -38,7 +38,7 @@ test("parseJson returns undefined for invalid JSON", () => {
   assert.deepEqual(parseJson('{"a":1}'), { a: 1 });
 });
 
-test("isSameJson is true exactly if the canonical texts are equal", () => {
+test("isSameJson is true exactly if the canonical texts are equal", async () => {
   // Few different values, so that many pairs are equal.
   const { json } = fc.letrec<{ json: unknown }>((tie) => ({
     json: fc.oneof(
@@ -48,7 +48,7 @@ test("isSameJson is true exactly if the canonical texts are equal", () => {
       fc.dictionary(fc.constantFrom("a", "constructor"), tie("json")),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(json, json, (a, b) => isSameJson(a, b) === (canonicalText(a) === canonicalText(b))),
     { numRuns: 5_000 },
   );

@@ -28,6 +28,9 @@ interface ExportRequest {
   }[];
 }
 
+/** The encoding leaves out fields that are empty. */
+const EMPTY_FIELDS = { attributes: [], status: {}, events: [], links: [] };
+
 export interface Collector extends AsyncDisposable {
   readonly url: string;
   readonly spans: readonly Span[];
@@ -40,7 +43,8 @@ export async function startCollector(): Promise<Collector> {
     void json(request).then(
       (body) => {
         for (const { resource, scopeSpans } of (body as ExportRequest).resourceSpans)
-          for (const span of scopeSpans.flatMap((scope) => scope.spans)) spans.push({ ...span, resource });
+          for (const span of scopeSpans.flatMap((scope) => scope.spans))
+            spans.push({ ...EMPTY_FIELDS, ...span, resource });
         response.end("{}");
       },
       () => response.destroy(),

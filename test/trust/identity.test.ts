@@ -358,7 +358,7 @@ test("identify checks the dates of a cached chain", () => {
   assert.equal(identify(good).kind, "identity");
 });
 
-test("identify refuses any bytes that differ from a certificate", () => {
+test("identify refuses any bytes that differ from a certificate", async () => {
   const [leaf] = ders(good);
   const changed = fc
     .array(fc.tuple(fc.nat(leaf.length - 1), fc.integer({ min: 1, max: 255 })), {
@@ -374,7 +374,7 @@ test("identify refuses any bytes that differ from a certificate", () => {
   const cut = fc.nat(leaf.length - 1).map((length) => leaf.subarray(0, length));
   const longer = fc.uint8Array({ minLength: 1, maxLength: 64 }).map((tail) => Buffer.concat([leaf, tail]));
   const pem = fc.constant(Buffer.from(good.certificatePem));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(changed, cut, longer, pem, fc.uint8Array({ maxLength: 600 })), (bytes) => {
       assert.equal(verifier.identify(bytes, [], NOW_MS).kind, "refused");
       verifier.identify(leaf, [bytes], NOW_MS);
@@ -432,11 +432,11 @@ test("verifySignature accepts signatures of both kinds of keys", async () => {
   }
 });
 
-test("verifySignature refuses other keys and other bytes", () => {
+test("verifySignature refuses other keys and other bytes", async () => {
   const rsa = createPublicKey(generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey);
   const p256 = generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey;
   const ed25519 = generateKeyPairSync("ed25519").publicKey;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(fc.uint8Array({ maxLength: 80 }), fc.uint8Array({ minLength: 64, maxLength: 64 })),
       (signature) => {

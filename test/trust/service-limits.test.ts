@@ -112,14 +112,14 @@ test("ServiceLimits.admit does not count services without a namespace", () => {
   assert.equal(NAMES.filter((service) => east.exports(service, WEST)).length, 3);
 });
 
-test("ServiceLimits never imports more services than the limit after any sequence of changes", () => {
+test("ServiceLimits never imports more services than the limit after any sequence of changes", async () => {
   const step = fc.record({
     service: fc.constantFrom(...NAMES),
     isExported: fc.boolean(),
     isDropped: fc.boolean(),
     isTick: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const east = new Importer();
       for (const { service, isExported, isDropped, isTick } of steps) {

@@ -138,14 +138,14 @@ function isParsable(bytes: Buffer): boolean {
   }
 }
 
-test("decodeFrame parses only a limited number of fields that are added to a valid frame", () => {
+test("decodeFrame parses only a limited number of fields that are added to a valid frame", async () => {
   const hostile = fc.tuple(
     frame,
     fc.array(fc.nat(20), { minLength: 1, maxLength: 4 }),
     fc.integer({ min: 1, max: 5_000 }),
     fc.constantFrom(undefined, Buffer.from([0xf8, 0x06, 0x01]), field(111, Buffer.from([8, 1]))),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(hostile, ([original, path, count, extra]) => {
       const bytes = encodeFrame(original);
       const needed = fieldsRead(() => decodeFrame(bytes));

@@ -18,8 +18,8 @@ function plain(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, plain(each)]));
 }
 
-test("decodeFrame returns the frame that encodeFrame encoded", () => {
-  fc.assert(
+test("decodeFrame returns the frame that encodeFrame encoded", async () => {
+  await fc.assert(
     fc.property(frame, (original) => {
       assert.deepEqual(plain(decodeFrame(encodeFrame(original))), plain(original));
     }),
@@ -27,16 +27,16 @@ test("decodeFrame returns the frame that encodeFrame encoded", () => {
   );
 });
 
-test("encodeFrame returns the same bytes for the same frame", () => {
-  fc.assert(
+test("encodeFrame returns the same bytes for the same frame", async () => {
+  await fc.assert(
     fc.property(frame, (original) => {
       assert.deepEqual(encodeFrame(structuredClone(original)), encodeFrame(original));
     }),
   );
 });
 
-test("decodeFrame copies the bytes", () => {
-  fc.assert(
+test("decodeFrame copies the bytes", async () => {
+  await fc.assert(
     fc.property(frame, (original) => {
       const bytes = Buffer.from(encodeFrame(original));
       const read = decodeFrame(bytes);
@@ -46,7 +46,7 @@ test("decodeFrame copies the bytes", () => {
   );
 });
 
-test("decodeFrame throws only DaemonError for any bytes", () => {
+test("decodeFrame throws only DaemonError for any bytes", async () => {
   const hostile = fc.oneof(
     fc.uint8Array({ maxLength: 300 }),
     fc.tuple(frame, fc.nat(), fc.nat(255)).map(([original, at, value]) => {
@@ -59,7 +59,7 @@ test("decodeFrame throws only DaemonError for any bytes", () => {
       return bytes.subarray(0, at % (bytes.length + 1));
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(hostile, (bytes) => {
       try {
         decodeFrame(bytes);
@@ -202,8 +202,8 @@ test("decodeFrame refuses a frame of more than 1 MiB without parsing it", () => 
   assert.throws(() => decodeFrame(new Uint8Array(1024 * 1024 + 1)), /at most 1048576 bytes/);
 });
 
-test("decodeHead returns the head that encodeHead encoded", () => {
-  fc.assert(
+test("decodeHead returns the head that encodeHead encoded", async () => {
+  await fc.assert(
     fc.property(head, (signed) => {
       const bytes = encodeHead(signed);
       assert.deepEqual(decodeHead(bytes), signed);
@@ -212,8 +212,8 @@ test("decodeHead returns the head that encodeHead encoded", () => {
   );
 });
 
-test("withBeacon returns the same bytes as encodeHead with this beacon", () => {
-  fc.assert(
+test("withBeacon returns the same bytes as encodeHead with this beacon", async () => {
+  await fc.assert(
     fc.property(head, fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }), (signed, beacon) => {
       const later = encodeHead({ ...signed, mark: { ...signed.mark, beacon } });
       assert.deepEqual(Buffer.from(withBeacon(encodeHead(signed), beacon)), Buffer.from(later));
@@ -221,8 +221,8 @@ test("withBeacon returns the same bytes as encodeHead with this beacon", () => {
   );
 });
 
-test("decodeHead refuses the highest versions, after which there could be no next one", () => {
-  const [signed] = fc.sample(head, 1);
+test("decodeHead refuses the highest versions, after which there could be no next one", async () => {
+  const [signed] = await fc.sample(head, { numRuns: 1 });
   const { mark } = signed!;
   assert.throws(
     () => decodeHead(encodeHead({ ...signed!, mark: { ...mark, epoch: 2n ** 63n } })),
@@ -234,8 +234,8 @@ test("decodeHead refuses the highest versions, after which there could be no nex
   );
 });
 
-test("decodeHead refuses a head that does not end with its beacon", () => {
-  fc.assert(
+test("decodeHead refuses a head that does not end with its beacon", async () => {
+  await fc.assert(
     fc.property(head, (signed) => {
       const bytes = encodeHead(signed);
       assert.throws(

@@ -29,8 +29,8 @@ function isRecordInvalid(field: string): (error: unknown) => boolean {
   };
 }
 
-test("decodeService returns the record that encodeService encoded, and equal records have equal bytes", () => {
-  fc.assert(
+test("decodeService returns the record that encodeService encoded, and equal records have equal bytes", async () => {
+  await fc.assert(
     fc.property(serviceRecord, (record) => {
       const payload = encodeService(record);
       assert.deepEqual(decodeService(payload, record.service), record);
@@ -39,8 +39,8 @@ test("decodeService returns the record that encodeService encoded, and equal rec
   );
 });
 
-test("decodeMember returns the record that encodeMember encoded", () => {
-  fc.assert(
+test("decodeMember returns the record that encodeMember encoded", async () => {
+  await fc.assert(
     fc.property(memberRecord, (record) => {
       assert.deepEqual(decodeMember(encodeMember(record), record.cluster), record);
     }),
@@ -52,8 +52,8 @@ test("decodeMember refuses the record of another cluster", () => {
   assert.throws(() => decodeMember(payload, EAST), isRecordInvalid("cluster"));
 });
 
-test("addressToText writes an address as ipaddr.js does", () => {
-  fc.assert(
+test("addressToText writes an address as ipaddr.js does", async () => {
+  await fc.assert(
     fc.property(addressBytes, (bytes) => {
       const parsed = ipaddr.fromByteArray([...bytes]);
       const isV6 = parsed.kind() === "ipv6";
@@ -71,8 +71,8 @@ function decodeAll(payloads: ReadonlyMap<string, Uint8Array>): Endpoint[] {
   return [...payloads.values()].flatMap((payload) => decodeEndpoints(payload, CART, interner));
 }
 
-test("decodeEndpoints returns the endpoints that encodeEndpoints encoded", () => {
-  fc.assert(
+test("decodeEndpoints returns the endpoints that encodeEndpoints encoded", async () => {
+  await fc.assert(
     fc.property(endpoints(80), (list) => {
       const decoded = decodeAll(encodeEndpoints(CART, list));
       assert.deepEqual(sortEndpoints(decoded), list);
@@ -80,11 +80,11 @@ test("decodeEndpoints returns the endpoints that encodeEndpoints encoded", () =>
   );
 });
 
-test("encodeEndpoints returns the same shards for the same endpoints in any order", () => {
+test("encodeEndpoints returns the same shards for the same endpoints in any order", async () => {
   const shuffled = endpoints(80).chain((list) =>
     fc.tuple(fc.constant(list), fc.shuffledSubarray(list, { minLength: list.length })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(shuffled, ([list, other]) => {
       assert.deepEqual(encodeEndpoints(CART, other), encodeEndpoints(CART, list));
     }),
@@ -344,9 +344,9 @@ for (const [index, { field, list }] of BAD_ENDPOINTS.entries()) {
   });
 }
 
-test("decodeService, decodeMember and decodeEndpoints throw only DaemonError for any bytes", () => {
+test("decodeService, decodeMember and decodeEndpoints throw only DaemonError for any bytes", async () => {
   const interner = new Interner();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       for (const decode of [
         () => decodeService(bytes, CART),
@@ -364,10 +364,10 @@ test("decodeService, decodeMember and decodeEndpoints throw only DaemonError for
   );
 });
 
-test("decodeEndpoints refuses a record with a changed byte, or returns valid endpoints", () => {
+test("decodeEndpoints refuses a record with a changed byte, or returns valid endpoints", async () => {
   const payload = [...encodeEndpoints(CART, manyEndpoints(5)).values()][0]!;
   const interner = new Interner();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(payload.length - 1), fc.nat(255), (at, value) => {
       const bytes = Buffer.from(payload);
       bytes[at] = value;
@@ -386,8 +386,8 @@ test("decodeService refuses a payload of more than 64 KiB without parsing it", (
   assert.throws(() => decodeService(new Uint8Array(65_537), CART), isRecordInvalid("at most 65536 bytes"));
 });
 
-test("parseKey returns the parts of a key", () => {
-  fc.assert(
+test("parseKey returns the parts of a key", async () => {
+  await fc.assert(
     fc.property(service, clusterId, fc.stringMatching(/^[01]{0,20}$/), (name, cluster, shard) => {
       assert.deepEqual(parseKey(serviceKey(name)), { kind: "service", service: name });
       assert.deepEqual(parseKey(memberKey(cluster)), { kind: "member", cluster });

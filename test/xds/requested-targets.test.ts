@@ -51,11 +51,11 @@ test("explain looks up the ports that the same pods have only once", () => {
   assert.equal(new Set(targets.explain(imported).map(({ priorities }) => priorities)).size, 1);
 });
 
-test("explain gives each port the result of its own lookup", () => {
+test("explain gives each port the result of its own lookup", async () => {
   const numbers = fc.array(fc.constantFrom(0, 8_080, 8_080, 8_081), { minLength: 3, maxLength: 3 });
   const endpoints = fc.array(fc.record({ host: fc.nat(2), ready: fc.boolean(), numbers }), { maxLength: 4 });
   const types = fc.constantFrom("ClusterSetIP" as const, "Headless" as const);
-  fc.assert(
+  await fc.assert(
     fc.property(types, fc.tuple(endpoints, endpoints), (type, lists) => {
       const states = [EAST, WEST].map((cluster, at) =>
         makeState(

@@ -188,8 +188,8 @@ describe("Streams", () => {
     assert.equal(streams.report().rejecting, 0);
   });
 
-  test("ends only the stream that sends invalid bytes", () => {
-    fc.assert(
+  test("ends only the stream that sends invalid bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         const { connect, streams } = setUp();
         connect();

@@ -6,8 +6,7 @@ import { readSeconds } from "../options.ts";
 
 /** A daemon applies an age itself. The command applies a time, so that neither the login nor its own clock can shift it. */
 export type Since =
-  | { readonly kind: "age"; readonly seconds: number }
-  | { readonly kind: "time"; readonly atMs: number };
+  { readonly kind: "age"; readonly seconds: number } | { readonly kind: "time"; readonly atMs: number };
 
 /** Far more than a history keeps. */
 const MAX_AGE_SECONDS = 365 * 86_400;

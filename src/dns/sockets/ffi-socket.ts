@@ -132,7 +132,7 @@ export class FfiSocket {
 
   /** Sends the replies from `first` up to, but not including, `end`. Skips replies that the system refuses. */
   #send(first: number, end: number, onDrop: OnDrop): void {
-    for (let at = first; at < end; ) {
+    for (let at = first; at < end;) {
       const sent = this.#libc.sendmmsg(this.fd, this.#buffers.sent[at]!, end - at, MSG_DONTWAIT);
       if (sent <= 0) onDrop("unsent");
       at += Math.max(sent, 1);

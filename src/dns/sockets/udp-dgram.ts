@@ -72,7 +72,7 @@ async function close(sockets: readonly Socket[], graceMs: number): Promise<void>
       received += 1;
     });
   }
-  for (let quiet = 0; quiet < QUIET_TURNS && performance.now() < deadline; ) {
+  for (let quiet = 0; quiet < QUIET_TURNS && performance.now() < deadline;) {
     const before = received;
     await turn();
     quiet = received === before ? quiet + 1 : 0;

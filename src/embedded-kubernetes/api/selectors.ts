@@ -24,7 +24,7 @@ export function matcherOf({ labelSelector, fieldSelector }: Selection): (object:
 
 function parseLabelSelector(text: string): readonly Requirement[] {
   const requirements: Requirement[] = [];
-  for (let rest = text; rest.trim() !== ""; ) {
+  for (let rest = text; rest.trim() !== "";) {
     const term = TERM.exec(rest);
     if (!term?.groups) throw badRequest(`unable to parse requirement: ${rest.trim()}`);
     requirements.push(requirementOf(term.groups));

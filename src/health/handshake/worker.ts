@@ -25,7 +25,7 @@ async function openSockets(): Promise<HalfOpenSockets | undefined> {
 
 /** Runs handshakes, and takes further requests, until no socket is open. The request `null` ends the thread. */
 function serve(sockets: HalfOpenSockets, first: readonly ThreadRequest[] | null): void {
-  for (let requests = first; requests !== null; ) {
+  for (let requests = first; requests !== null;) {
     sockets.start(requests);
     const results = sockets.wait(POLL_MS);
     if (results.length > 0) post(results);

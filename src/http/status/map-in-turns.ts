@@ -10,7 +10,7 @@ export async function* mapToSlices<T, R>(
   items: readonly T[],
   map: (item: T, at: number) => R,
 ): AsyncGenerator<R[]> {
-  for (let at = 0; at < items.length; ) {
+  for (let at = 0; at < items.length;) {
     await nextTurn();
     const results: R[] = [];
     const untilMs = performance.now() + TURN_BUDGET_MS;

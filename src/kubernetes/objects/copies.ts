@@ -12,7 +12,7 @@ import type { EndpointSliceObject, ServiceImportObject, ServiceObject } from "./
 const GENERATED_SLICE_NAME = /^causeway-[0-9a-v]{10}-/;
 
 /** A copy with another name does not count: a user has made it on purpose. */
-export function isCopiedService(service: ServiceObject | undefined): service is ServiceObject {
+export function isCopiedService(service: ServiceObject | undefined): boolean {
   const original = service?.isManaged ? service.meta.annotations[IMPORT_ANNOTATION] : undefined;
   return (
     original !== undefined &&

@@ -103,11 +103,7 @@ export interface ServiceExposure {
 
 /** A kind of content that is left out when an EndpointSlice is decoded. */
 export type SliceOmission =
-  | "addressType"
-  | "invalidAddress"
-  | "furtherAddresses"
-  | "invalidName"
-  | "invalidPort";
+  "addressType" | "invalidAddress" | "furtherAddresses" | "invalidName" | "invalidPort";
 
 export interface EndpointSliceObject {
   readonly meta: ObjectMeta;

@@ -13,9 +13,7 @@ export interface UsedGoal {
 
 /** The state that a derived Service shall have. */
 export type ServiceGoal =
-  | UsedGoal
-  | { readonly kind: "unused" }
-  | { readonly kind: "deleted"; readonly uid: string };
+  UsedGoal | { readonly kind: "unused" } | { readonly kind: "deleted"; readonly uid: string };
 
 export interface ServiceView {
   /** The newest state that the API server has reported, in a watch or in a response. */

@@ -101,7 +101,7 @@ class Parser {
     const words = this.#parseWords(depth);
     if (this.#next?.text !== "{") return { words, body: [], hasBraces: false, start, end: words.at(-1)!.end };
     const body: Statement[] = [];
-    for (this.#at += 1; this.#tokens[this.#at]?.text !== "}"; ) {
+    for (this.#at += 1; this.#tokens[this.#at]?.text !== "}";) {
       if (this.#at >= this.#tokens.length) throw this.#error("a brace is not closed", start);
       body.push(this.#parseStatement(depth + 1));
     }

@@ -23,7 +23,11 @@ async function mark(path: string, metadata: Record<string, object>): Promise<Asy
   await east.api.patch(path, { metadata });
   const nulls = (map: object) => Object.fromEntries(Object.keys(map).map((key) => [key, null]));
   const removal = Object.fromEntries(Object.entries(metadata).map(([field, map]) => [field, nulls(map)]));
-  return { [Symbol.asyncDispose]: async () => void (await east.api.patch(path, { metadata: removal })) };
+  return {
+    [Symbol.asyncDispose]: async () => {
+      await east.api.patch(path, { metadata: removal });
+    },
+  };
 }
 
 async function readCorefile(): Promise<string> {

@@ -82,8 +82,9 @@ async function preferEast(name: string, more: object = {}): Promise<AsyncDisposa
   const policy = { apiVersion: "causeway.dev/v1alpha1", kind: "FailoverPolicy", metadata: { name }, spec };
   await kubectl.ok("--context east -n shop create -f -", [], { input: JSON.stringify(policy) });
   return {
-    [Symbol.asyncDispose]: async () =>
-      void (await kubectl.ok(`--context east -n shop delete failoverpolicy ${name}`)),
+    [Symbol.asyncDispose]: async () => {
+      await kubectl.ok(`--context east -n shop delete failoverpolicy ${name}`);
+    },
   };
 }
 

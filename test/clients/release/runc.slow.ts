@@ -121,7 +121,11 @@ test("runc runs the image with the restrictions of daemon.yaml: the daemon impor
   for (const output of [running.stdout, running.stderr])
     output.on("data", (text) => t.diagnostic(String(text).trim()));
   const exited = once(running, "exit");
-  await using _container = { [Symbol.asyncDispose]: async () => void (await runc("delete", "--force", id)) };
+  await using _container = {
+    [Symbol.asyncDispose]: async () => {
+      await runc("delete", "--force", id);
+    },
+  };
 
   await ready(north);
   exportService(clusters.of("east"), "orders");

@@ -24,8 +24,9 @@ async function denyUnless(expression: string): Promise<AsyncDisposable> {
     { apiVersion, kind: "ValidatingAdmissionPolicyBinding", metadata, spec: binding },
   ]);
   return {
-    [Symbol.asyncDispose]: async () =>
-      void (await east.kubectl.ok("delete validatingadmissionpolicybinding safeguard")),
+    [Symbol.asyncDispose]: async () => {
+      await east.kubectl.ok("delete validatingadmissionpolicybinding safeguard");
+    },
   };
 }
 

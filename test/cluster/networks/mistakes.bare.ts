@@ -90,7 +90,9 @@ test("UDP flows continue after a tunnel node has lost its table and its connecti
   // Without Docker or a firewall, a node that boots forwards packets by its default route, and records their connections.
   await tunnel.run("iptables -w -P FORWARD ACCEPT");
   await using undo = new AsyncDisposableStack();
-  undo.adopt("iptables -w -P FORWARD DROP", async (command) => void (await tunnel.run(command)));
+  undo.adopt("iptables -w -P FORWARD DROP", async (command) => {
+    await tunnel.run(command);
+  });
   const address = server.replace("10.42.", "10.202.");
   const clients = (await startPods(east, SHOP, "client", east.facts.nodes)).map(({ name: pod }) =>
     undo.use(new Traffic(east, { flow: `flow=${address}`, tcp: `tcp=${address}` }, { namespace: SHOP, pod })),
@@ -115,7 +117,9 @@ test("no packet leaves a tunnel node unencrypted while it boots, and its tunnel 
   await using undo = new AsyncDisposableStack();
   const rule = `FORWARD -o ${INTERNET_LINK} -d 10.200.0.0/13 -j DROP`;
   await inRouter(east, `iptables -w -I ${rule}`);
-  undo.defer(async () => void (await inRouter(east, `iptables -w -D ${rule}`)));
+  undo.defer(async () => {
+    await inRouter(east, `iptables -w -D ${rule}`);
+  });
   const countLeaked = async () =>
     Number(/^\s*(\d+) /.exec(await inRouter(east, "iptables -w -xnvL FORWARD 1"))![1]);
   const sendDatagrams = () =>
@@ -125,7 +129,9 @@ test("no packet leaves a tunnel node unencrypted while it boots, and its tunnel 
     );
   for (const tunnel of tunnels) await tunnel.runEarlyUnits();
   await tunnels[0]!.run("iptables -w -P FORWARD ACCEPT");
-  undo.defer(async () => void (await tunnels[0]!.run("iptables -w -P FORWARD DROP")));
+  undo.defer(async () => {
+    await tunnels[0]!.run("iptables -w -P FORWARD DROP");
+  });
   for (const tunnel of tunnels) await tunnel.run("wg-quick down tunl-wg; nft delete table tunnel");
 
   await sendDatagrams();

@@ -47,6 +47,8 @@ export function networkPolicy(namespace: string, name: string, spec: object): st
 /** Applies manifests. Disposal of the result deletes their objects. */
 export async function applyText(cluster: TestCluster, input: string): Promise<AsyncDisposable> {
   await cluster.kubectl.ok("apply -f -", [], { input });
-  const remove = async () => void (await cluster.kubectl.ok("delete --ignore-not-found -f -", [], { input }));
+  const remove = async () => {
+    await cluster.kubectl.ok("delete --ignore-not-found -f -", [], { input });
+  };
   return { [Symbol.asyncDispose]: remove };
 }

@@ -56,7 +56,9 @@ const SCENES: readonly Scene[] = [
     lossless: CLIENTS,
     async play(undo) {
       await raiseTerm(east);
-      undo.defer(async () => void (await shell.run("causeway undrain west --context west")));
+      undo.defer(async () => {
+        await shell.run("causeway undrain west --context west");
+      });
       await shell.run("causeway drain west --yes --contexts east,west");
       await stayFailedOver();
     },

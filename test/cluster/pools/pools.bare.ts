@@ -185,7 +185,9 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     await clients.untilAnsweredBy(west);
     const sinceMs = Date.now();
     await using undo = new AsyncDisposableStack();
-    undo.defer(async () => void (await shell.run("causeway undrain west --context west")));
+    undo.defer(async () => {
+      await shell.run("causeway undrain west --context west");
+    });
     const printed = await shell.run("causeway drain west --yes --contexts east,west");
     console.log(printed);
     for (const command of printed.match(/^ +kubectl .* rollout restart .*/gm) ?? assert.fail("no restart")) {
@@ -206,7 +208,9 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     await using clients = await Measurement.start({ defaults: POOLS_AND_HEADLESS });
     await clients.untilAnsweredBy(west);
     await using undo = new AsyncDisposableStack();
-    undo.defer(async () => void (await shell.run("causeway undrain west --context east")));
+    undo.defer(async () => {
+      await shell.run("causeway undrain west --context east");
+    });
     await shell.run("causeway drain west --local --yes --context east");
     await sleep(STEADY_MS);
     const pod = clients.pod("defaults");
@@ -233,7 +237,9 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
       );
     await using undo = new AsyncDisposableStack();
     await setReadOnly(true);
-    undo.defer(async () => void (await setReadOnly(false)));
+    undo.defer(async () => {
+      await setReadOnly(false);
+    });
     await shell.run(
       `${psql} -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE client_addr <> '127.0.0.1'"`,
     );

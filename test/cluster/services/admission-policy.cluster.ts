@@ -84,7 +84,9 @@ describe("the admission policy refuses", needsKubernetes("1.30"), () => {
     await cluster.kubectl.ok(
       `create ${binding} --clusterrole=causeway --serviceaccount=${scene.namespace}:default`,
     );
-    parts.defer(async () => void (await cluster.kubectl.ok(`delete ${binding}`)));
+    parts.defer(async () => {
+      await cluster.kubectl.ok(`delete ${binding}`);
+    });
     daemon = parts.use(await clientOf("causeway-system", "causeway"));
     control = parts.use(await clientOf(scene.namespace, "default"));
   });

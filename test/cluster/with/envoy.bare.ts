@@ -107,7 +107,11 @@ async function silenceXdsConnection(pod: string): Promise<AsyncDisposable> {
     /:(\d+)\s+\S+:\d+/.exec(connections)?.[1] ?? assert.fail("Envoy has no connection to the daemon");
   const rule = `INPUT -p tcp --sport ${XDS_PORT} --dport ${port} -j DROP`;
   await inPod(`iptables -w -I ${rule}`);
-  return { [Symbol.asyncDispose]: async () => void (await inPod(`iptables -w -D ${rule}`)) };
+  return {
+    [Symbol.asyncDispose]: async () => {
+      await inPod(`iptables -w -D ${rule}`);
+    },
+  };
 }
 
 function assertAllFailed(cases: readonly CaseResult[], cause: RegExp): void {
@@ -170,7 +174,9 @@ test("open connections follow a drain and its end without a failed request", asy
   const sinceMs = await requests.untilServedBy(west);
   {
     await using drain = new AsyncDisposableStack();
-    drain.defer(async () => void (await causeway("undrain west --contexts east,west")));
+    drain.defer(async () => {
+      await causeway("undrain west --contexts east,west");
+    });
     assert.doesNotMatch(await causeway("drain west --contexts east,west"), NOTICE);
     await expectMove(t, requests, east, sinceMs);
   }
@@ -251,7 +257,9 @@ test("a plain Envoy follows a drain within 30 s after its connection to the daem
   await using parts = new AsyncDisposableStack();
   parts.use(await silenceXdsConnection(pod));
   const sinceMs = Date.now();
-  parts.defer(async () => void (await causeway("undrain west --contexts east,west")));
+  parts.defer(async () => {
+    await causeway("undrain west --contexts east,west");
+  });
   await causeway("drain west --contexts east,west");
   await expectMove(t, requests, east, sinceMs);
   assert.ok(Date.now() - sinceMs <= 30_000, `Envoy followed after ${Date.now() - sinceMs} ms`);

@@ -99,7 +99,7 @@ test("a repaired node does not count as overloaded because its closed port respo
   await east.pass(30);
   const { attempts } = east.network!;
   repairClosedPort();
-  for (attempts.length = 0; !attempts.some((each) => onNode(1)(each) && each.port === 4); )
+  for (attempts.length = 0; !attempts.some((each) => onNode(1)(each) && each.port === 4);)
     await east.pass(0.2);
   await east.pass(1);
   assert.deepEqual(east.cluster.reached(CART, HTTP.name), ["10.1.0.1"]);

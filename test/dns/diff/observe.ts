@@ -123,7 +123,7 @@ function readName(message: Buffer, from: number): { readonly text: string; reado
   const labels: string[] = [];
   let end: number | undefined;
   let at = from;
-  for (let hops = 0; hops < 128; ) {
+  for (let hops = 0; hops < 128;) {
     const size = message.readUInt8(at);
     if (size === 0) return { text: labels.join("."), end: end ?? at + 1 };
     if (size >= 0xc0) {

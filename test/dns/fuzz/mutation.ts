@@ -75,7 +75,7 @@ export function fuzzStreams(seed: number, streams: number): FuzzResult {
     const stream = new TcpFraming(respond, { idleMs: 10_000, frameMs: 2_000 }, 0);
     const { bytes, frames } = nextStream(pick);
     packets += frames;
-    for (let at = 0; at < bytes.length && stream.state === "open"; ) {
+    for (let at = 0; at < bytes.length && stream.state === "open";) {
       const end = at + 1 + pick(pick(10) === 0 ? 3 : 300);
       stream.receive(bytes.subarray(at, end), 0);
       for (let batch = stream.answerBatch(0); batch.length > 0; batch = stream.answerBatch(0))

@@ -7,8 +7,8 @@ import { name } from "../wire.ts";
 
 const label = fc.stringMatching(/^[a-z0-9]([-a-z0-9]{0,20}[a-z0-9])?$/);
 
-test("wireName encodes a name in lower case", () => {
-  fc.assert(
+test("wireName encodes a name in lower case", async () => {
+  await fc.assert(
     fc.property(fc.array(label, { maxLength: 6 }), (labels) => {
       const text = labels.join(".");
       assert.deepEqual(Buffer.from(wireName(text.toUpperCase())!), name(text));

@@ -21,8 +21,8 @@ function answerAll(stream: TcpFraming, nowMs = 0): Buffer {
 
 const packets = fc.array(fc.uint8Array({ minLength: 12, maxLength: 600 }), { maxLength: 100 });
 
-test("TcpFraming answers queries in order for any segmentation (RFC 7766, 8)", () => {
-  fc.assert(
+test("TcpFraming answers queries in order for any segmentation (RFC 7766, 8)", async () => {
+  await fc.assert(
     fc.property(packets, fc.array(fc.integer({ min: 1, max: 2_000 }), { minLength: 1 }), (sent, cuts) => {
       const bytes = Buffer.concat(sent.map(framed));
       const stream = new TcpFraming(echo, LIMITS, 0);

@@ -326,8 +326,8 @@ const address = fc.oneof(
   fc.ipV6().map((text) => new URL(`http://[${text}]`).hostname.slice(1, -1)),
 );
 
-test("Responder sends the records of KEP-1645 for any ClusterSetIP service", () => {
-  fc.assert(
+test("Responder sends the records of KEP-1645 for any ClusterSetIP service", async () => {
+  await fc.assert(
     fc.property(
       fc.record({
         namespace: label,
@@ -355,7 +355,7 @@ test("Responder sends the records of KEP-1645 for any ClusterSetIP service", () 
   );
 });
 
-test("Responder resolves each SRV target of any headless service", () => {
+test("Responder resolves each SRV target of any headless service", async () => {
   const endpoint = fc.record({
     address,
     hostname: fc.option(label, { nil: undefined }),
@@ -368,7 +368,7 @@ test("Responder resolves each SRV target of any headless service", () => {
     tier: fc.constantFrom(0, 1, 2, 3),
     endpoints: fc.uniqueArray(endpoint, { maxLength: 4, selector: (one) => one.address }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(cluster, { maxLength: 3, selector: (one) => one.cluster }), (sketches) => {
       const clusters = sketches.map(({ endpoints, ...rest }) => ({
         ...rest,

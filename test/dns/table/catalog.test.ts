@@ -62,7 +62,7 @@ test("Catalog updates the answers for a change of any single field", () => {
   );
 });
 
-test("Catalog has the same names for any sequence of changes to the same state", () => {
+test("Catalog has the same names for any sequence of changes to the same state", async () => {
   const version = fc.constantFrom<((name: string) => ImportedService) | undefined>(
     undefined,
     (name) => clusterSetIp(name, ["10.0.0.1"]),
@@ -73,7 +73,7 @@ test("Catalog has the same names for any sequence of changes to the same state",
     (name) => headless(name, []),
   );
   const step = fc.record({ name: fc.constantFrom("shop/a", "shop/b", "web/a"), version });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const walked = InProcess.of([]);
       const last = new Map<string, ImportedService | undefined>();

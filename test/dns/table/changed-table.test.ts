@@ -28,8 +28,8 @@ function recordEntries({ table }: InProcess): ReadonlyMap<string, Buffer> {
   return entries;
 }
 
-test("the table of a headless service that has changed equals a new table, byte for byte", () => {
-  fc.assert(
+test("the table of a headless service that has changed equals a new table, byte for byte", async () => {
+  await fc.assert(
     fc.property(serviceVersions, fc.constantFrom(2, 12, 1_000), (versions, maxAddresses) => {
       const create = () => InProcess.of([], { zones: ZONES, catalog: { maxAddresses } });
       const changed = create();

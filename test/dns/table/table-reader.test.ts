@@ -39,14 +39,14 @@ function markOf(reader: TableReader, name: string): number | undefined {
   return mark;
 }
 
-test("TableWriter behaves like a Map for any sequence of changes", () => {
+test("TableWriter behaves like a Map for any sequence of changes", async () => {
   const step = fc.record({
     name: fc.integer({ min: 0, max: 60 }).map((n) => `n${n}.svc`),
     sizeBytes: fc.integer({ min: 1, max: 60_000 }),
     mark: fc.integer({ min: 0, max: 255 }),
     kind: fc.constantFrom("put", "put", "remove", "publish"),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const table = createTable(2 ** 24, 128); // With few slots, the writer often copies all names to its other array of slots.
       const reader = new TableReader(table.buffer, 0);

@@ -40,8 +40,8 @@ function take(revisions: Revisions, step: Step): void {
 const shown = (objects: Iterable<KubeObject>) =>
   [...objects].map(({ metadata }) => `${metadata.namespace}/${metadata.name}@${metadata.resourceVersion}`);
 
-test("Revisions.snapshot returns the objects of each revision, sorted by key", () => {
-  fc.assert(
+test("Revisions.snapshot returns the objects of each revision, sorted by key", async () => {
+  await fc.assert(
     fc.property(steps, (all) => {
       const revisions = new Revisions(LIMITS);
       const states = new Map<number, readonly string[]>();
@@ -61,8 +61,8 @@ test("Revisions.snapshot returns the objects of each revision, sorted by key", (
   );
 });
 
-test("Revisions.since returns the changes from an older snapshot to the present state", () => {
-  fc.assert(
+test("Revisions.since returns the changes from an older snapshot to the present state", async () => {
+  await fc.assert(
     fc.property(steps, fc.nat(40), (all, at) => {
       const revisions = new Revisions(LIMITS);
       for (const step of all) take(revisions, step);
@@ -83,8 +83,8 @@ test("Revisions.since returns the changes from an older snapshot to the present 
   );
 });
 
-test("Revisions.values and snapshot with a namespace return its part of all objects", () => {
-  fc.assert(
+test("Revisions.values and snapshot with a namespace return its part of all objects", async () => {
+  await fc.assert(
     fc.property(steps, (all) => {
       const revisions = new Revisions(LIMITS);
       for (const step of all) take(revisions, step);
@@ -101,8 +101,8 @@ test("Revisions.values and snapshot with a namespace return its part of all obje
   );
 });
 
-test("Revisions.bytes is the size of the present objects", () => {
-  fc.assert(
+test("Revisions.bytes is the size of the present objects", async () => {
+  await fc.assert(
     fc.property(steps, (all) => {
       const revisions = new Revisions(LIMITS);
       for (const step of all) take(revisions, step);

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { TimerQueue } from "../../../src/gossip/context/timer-queue.ts";
 import * as fc from "../../support/fast-check.ts";
 
-test("TimerQueue.runDue runs each due timer once, in order of time, then of setting", () => {
-  fc.assert(
+test("TimerQueue.runDue runs each due timer once, in order of time, then of setting", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(20), { maxLength: 30 }), fc.nat(25), (times, nowMs) => {
       const timers = new TimerQueue();
       const ran: [number, number][] = [];

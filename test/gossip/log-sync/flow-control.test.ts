@@ -9,8 +9,8 @@ test("Window.receive returns false beyond the window and its overdraft", () => {
   assert.ok(!window.receive(1));
 });
 
-test("Window and Credit never block a sender forever", () => {
-  fc.assert(
+test("Window and Credit never block a sender forever", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 5_000 }),
       fc.integer({ min: 1, max: 50_000 }),

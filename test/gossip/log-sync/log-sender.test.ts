@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Deltas } from "../../../src/gossip/log-sync/deltas.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
+import type { BinaryText } from "../../../src/wire/binary.ts";
 import { encodeFrame } from "../../../src/wire/encode-frame.ts";
 import { type Delta, NO_WANT } from "../../../src/wire/frames.ts";
 import { exportState } from "../../sim/world/exports.ts";
@@ -26,13 +27,13 @@ function ready(options: TestCoreOptions = {}): TestCore {
 /** Acknowledges everything that east has. */
 function acknowledge(west: TestPeer, east: TestCore): void {
   const { head } = east.store.logOf(EAST)!;
-  const rootPrefix = head.head.root.slice(0, 8) as never;
+  const rootPrefix = head.head.root.slice(0, 8) as BinaryText;
   west.send({ kind: "ack", held: [{ log: { origin: EAST, scope: "" }, mark: head.head.mark, rootPrefix }] });
 }
 
 function heldOf(east: TestCore) {
   const { head } = east.store.logOf(EAST)!;
-  const rootPrefix = head.head.root.slice(0, 8) as never;
+  const rootPrefix = head.head.root.slice(0, 8) as BinaryText;
   return { log: { origin: EAST, scope: "" }, mark: head.head.mark, rootPrefix };
 }
 

@@ -57,8 +57,8 @@ const contents = fc
   .array(fc.tuple(fc.nat(400), fc.string({ maxLength: 30 })), { maxLength: 120 })
   .map((list) => new Map(list));
 
-test("a tree sync turns any tree into any other", () => {
-  fc.assert(
+test("a tree sync turns any tree into any other", async () => {
+  await fc.assert(
     fc.property(contents, contents, (stored, wanted) => {
       if (wanted.size === 0) return; // An empty log is always sent as a delta.
       const { tree } = sync(treeOf(stored), treeOf(wanted));

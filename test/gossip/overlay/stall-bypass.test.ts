@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { BinaryText } from "../../../src/wire/binary.ts";
 import { connectWestAndNorth } from "../scenarios.ts";
 import { EAST, NORTH, WEST } from "../test-core.ts";
 
@@ -8,7 +9,7 @@ test("StallBypass sends a new head through another peer if a peer does not ackno
   const own = { origin: EAST, scope: "" };
   const acknowledge = (): void => {
     const { head } = east.store.logOf(EAST)!;
-    const rootPrefix = head.head.root.slice(0, 8) as never;
+    const rootPrefix = head.head.root.slice(0, 8) as BinaryText;
     north.send({ kind: "ack", held: [{ log: own, mark: head.head.mark, rootPrefix }] });
   };
   east.advance(1_000);

@@ -20,9 +20,9 @@ const KINDS = [
   () => undefined,
 ];
 
-test("sumImports equals a count of all present imports after any changes", () => {
+test("sumImports equals a count of all present imports after any changes", async () => {
   const change = fc.array(fc.tuple(fc.nat({ max: 9 }), fc.constantFrom(...KINDS)), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 5 }), fc.uniqueArray(fc.nat({ max: 9 })), (steps, refused) => {
       const nameOf = (at: number) => parseServiceName(`shop/s${at}`);
       const refusals = new Map(refused.map((at) => [nameOf(at), "exceeded quota"]));

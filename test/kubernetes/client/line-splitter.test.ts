@@ -20,9 +20,9 @@ test("LineSplitter returns the same lines however the stream is split", () => {
   }
 });
 
-test("LineSplitter ends lines only at LF", () => {
+test("LineSplitter ends lines only at LF", async () => {
   const text = fc.string({ unit: codePoint }).map((line) => line.replaceAll("\n", "\u2028\u0085\r"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text), fc.array(fc.nat(400)), (lines, cuts) => {
       const bytes = Buffer.from(lines.map((line) => `${line}\n`).join(""));
       const wanted = lines.map((line) => Buffer.from(line).toString()).filter((line) => line !== "");

@@ -14,9 +14,9 @@ function read(chunks: readonly Buffer[], limits = LIMITS) {
   return { items, envelope: reader.end() };
 }
 
-test("ListParser returns the same as JSON.parse, however the list is split and formatted", () => {
+test("ListParser returns the same as JSON.parse, however the list is split and formatted", async () => {
   const item = fc.dictionary(fc.string({ unit: codePoint }), fc.jsonValue());
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(item, { maxLength: 6 }),
       fc.dictionary(fc.string(), fc.jsonValue()),

@@ -5,8 +5,8 @@ import * as fc from "../../support/fast-check.ts";
 
 const uint = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
 
-test("readHead reads 64-bit numbers that headJson wrote", () => {
-  fc.assert(
+test("readHead reads 64-bit numbers that headJson wrote", async () => {
+  await fc.assert(
     fc.property(uint, uint, uint, (epoch, seq, beacon) => {
       const head = { epoch, nonce: "ab", seq, beacon };
       assert.deepEqual(readHead(headJson(head)), head);

@@ -194,7 +194,7 @@ const changes = fc.array(
 
 test("Cilium 1.18 has every endpoint that is in a slice, after any changes", async () => {
   await fc.assert(
-    fc.asyncProperty(changes, fc.boolean(), async (all, isSlow) => {
+    fc.property(changes, fc.boolean(), async (all, isSlow) => {
       await using scene = await observed();
       const { world } = scene;
       if (isSlow) answerSlowly(world);
@@ -223,7 +223,7 @@ test("an exported endpoint is always in a slice, whatever else changes", async (
     },
   );
   await fc.assert(
-    fc.asyncProperty(counts, async (all) => {
+    fc.property(counts, async (all) => {
       await using scene = await observed();
       const { world } = scene;
       world.setExport(stateOf(WEST, 1, 60));

@@ -58,7 +58,9 @@ class PausableClient implements KubeClient {
     let received = Promise.resolve();
     const deliver = (handle: () => void): void => {
       const arrival = this.#receive(connectedMs, isFirst ? this.firstLagMs : STEP_MS, request.signal);
-      received = Promise.all([received, arrival]).then(() => void (request.signal.aborted || handle()));
+      received = Promise.all([received, arrival]).then(() => {
+        if (!request.signal.aborted) handle();
+      });
     };
     return this.#api.watch(
       request,

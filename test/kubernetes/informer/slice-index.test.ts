@@ -62,13 +62,13 @@ test("ownerOf never assigns an imported slice to a Service", () => {
   }
 });
 
-test("SliceIndex finds the same slices as a search through all of them", () => {
+test("SliceIndex finds the same slices as a search through all of them", async () => {
   const change = fc.record({
     name: fc.constantFrom("a", "b", "c", "d"),
     service: fc.constantFrom("cart", "orders"),
     kind: fc.constantFrom("service", "import", "neither", "gone"),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), (changes) => {
       const all = new Map<string, EndpointSliceObject>();
       const view: Lister<EndpointSliceObject> = {

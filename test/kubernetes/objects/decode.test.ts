@@ -57,7 +57,7 @@ const FIELDS = [
 ];
 
 for (const [name, project] of Object.entries(PROJECTIONS)) {
-  test(`${name} accepts any JSON, and drops objects without a name`, () => {
+  test(`${name} accepts any JSON, and drops objects without a name`, async () => {
     const leaf = fc.oneof(fc.string(), fc.double(), fc.boolean(), fc.constant(null));
     const { json } = fc.letrec<{ json: unknown }>((tie) => ({
       json: fc.oneof(
@@ -67,10 +67,10 @@ for (const [name, project] of Object.entries(PROJECTIONS)) {
         fc.dictionary(fc.constantFrom(...FIELDS), tie("json"), { maxKeys: 5 }),
       ),
     }));
-    fc.assert(fc.property(json, (raw) => assert.doesNotThrow(() => project(raw, intern))));
+    await fc.assert(fc.property(json, (raw) => assert.doesNotThrow(() => project(raw, intern))));
     assert.equal(project({ metadata: { name: "" } }, intern), undefined);
     assert.equal(project({ spec: {} }, intern), undefined);
-    fc.assert(
+    await fc.assert(
       fc.property(json, (spec) =>
         assert.notEqual(project({ metadata: { name: "x" }, spec, status: spec }, intern), undefined),
       ),

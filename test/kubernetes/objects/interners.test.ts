@@ -3,10 +3,10 @@ import { test } from "node:test";
 import { createJsonInterner } from "../../../src/kubernetes/objects/interners.ts";
 import * as fc from "../../support/fast-check.ts";
 
-test("createJsonInterner changes no value", () => {
+test("createJsonInterner changes no value", async () => {
   const intern = createJsonInterner(10);
   const json = fc.object().map((value): object => JSON.parse(JSON.stringify(value)));
-  fc.assert(fc.property(json, (value) => assert.deepEqual(intern(value), value)));
+  await fc.assert(fc.property(json, (value) => assert.deepEqual(intern(value), value)));
 });
 
 test("createJsonInterner shares equal parts, also within parts that differ", () => {

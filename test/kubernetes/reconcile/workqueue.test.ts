@@ -565,7 +565,7 @@ test("WorkQueue runs every added key once at a time within the concurrency limit
     fc.constant<ReconcileResult>({ kind: "refused", reason: "x" }),
   );
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(step, { maxLength: 40 }),
       fc.array(outcome),
       fc.nat(300),

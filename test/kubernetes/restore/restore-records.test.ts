@@ -63,8 +63,8 @@ function planAll(
   return planSlices(resolve(states, { nodeZones: ["eu-a"], ...setting }), makeContext({ existing: names }));
 }
 
-test("restoreRecords returns every record, version and endpoint that was written", () => {
-  fc.assert(
+test("restoreRecords returns every record, version and endpoint that was written", async () => {
+  await fc.assert(
     fc.property(exportStates, fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (states, epoch) => {
       const versioned = states.map((state, at) =>
         at === 0 ? { ...state, version: { epoch, seq: 7n } } : state,
@@ -108,8 +108,8 @@ test("restoreRecords returns every record, version and endpoint that was written
   );
 });
 
-test("restoreRecords returns records that resolve to the existing slices: a restart writes nothing", () => {
-  fc.assert(
+test("restoreRecords returns records that resolve to the existing slices: a restart writes nothing", async () => {
+  await fc.assert(
     fc.property(exportStates, clusterFacts, clusterIps, (states, facts, ips) => {
       const setting = { facts, clusterIps: ips, expireAfterMs: Number.POSITIVE_INFINITY };
       const written = planAll(states, setting).map((plan) => write(plan));

@@ -123,8 +123,8 @@ test("serviceEntrySpecs selects protocols as Istio does for Services", () => {
   }
 });
 
-test("serviceEntrySpecs has for each TCP port the endpoints that kube-proxy uses, and nothing for other services", () => {
-  fc.assert(
+test("serviceEntrySpecs has for each TCP port the endpoints that kube-proxy uses, and nothing for other services", async () => {
+  await fc.assert(
     fc.property(exportStates, clusterFacts, (states, facts) => {
       const imported = resolve(states, { facts });
       const specs = [...specsOf(states, { facts }).values()];

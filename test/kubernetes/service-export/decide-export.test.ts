@@ -285,10 +285,10 @@ test("decideExport prefers the ports, labels and annotations that are already ex
   assert.match(notesOf({ ...after, before }).join("\n"), /"a-new-one".*\n.*"a-new-one".*\nPort 1\/TCP/);
 });
 
-test("decideExport exports a Service of any size, and reports what it leaves out", () => {
+test("decideExport exports a Service of any size, and reports what it leaves out", async () => {
   const size = fc.constantFrom(1, 99, 100, 101, 130, 400);
   const entries = fc.tuple(fc.nat({ max: 60 }), fc.constantFrom(1, 63));
-  fc.assert(
+  await fc.assert(
     fc.property(size, size, entries, entries, (portCount, sliceCount, labels, annotations) => {
       const ports = portRange(1, portCount);
       const mapOf = (prefix: string, [count, length]: readonly [number, number]) =>
@@ -339,7 +339,7 @@ test("decideExport creates valid records from the longest values that the API se
   assert.equal(decoded.length, 40);
 });
 
-test("decideExport creates only valid records, whatever the objects contain", () => {
+test("decideExport creates only valid records, whatever the objects contain", async () => {
   const word = fc.oneof(
     fc.string(),
     fc.constantFrom("http", "TCP", "UDP", "eu-a", "a.b/c", "PreferClose", "ClientIP", "\ud800", ""),
@@ -370,7 +370,7 @@ test("decideExport creates only valid records, whatever the objects contain", ()
     fc.array(port, { maxLength: 5 }),
     fc.constantFrom("IPv4", "IPv6"),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(service, fc.array(slice, { maxLength: 3 }), dictionary, (spec, lists, entries) => {
       const slices = lists.map(([endpoints, ports, addressType], at) =>
         makeSlice(endpoints, { name: `s${at}`, ports, addressType }),
@@ -640,7 +640,7 @@ test("decideExport limits the different lists of ports, prefers ready endpoints,
   ]);
 });
 
-test("decideExport does not depend on the order of slices and endpoints", () => {
+test("decideExport does not depend on the order of slices and endpoints", async () => {
   const endpoint = fc.record({
     addresses: fc.tuple(fc.nat({ max: 5 }).map((host) => `10.1.0.${host}`)),
     conditions: fc.record({ ready: fc.boolean(), serving: fc.boolean(), terminating: fc.boolean() }),
@@ -657,7 +657,7 @@ test("decideExport does not depend on the order of slices and endpoints", () => 
     fc.uniqueArray(endpoint, { selector: ({ addresses }) => addresses[0], maxLength: 5 }),
     ports,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(slice, { maxLength: 4 }), (given) => {
       const slices = given.map(([endpoints, list], at) =>
         makeSlice(endpoints, { name: `s${at}`, ports: list }),

@@ -15,8 +15,8 @@ import * as fc from "../../support/fast-check.ts";
 const ipv4 = fc.ipV4();
 const ipv6 = fc.ipV6();
 
-test("parseAddress accepts the same IPv4 addresses as node:net", () => {
-  fc.assert(
+test("parseAddress accepts the same IPv4 addresses as node:net", async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(ipv4, fc.string({ unit: fc.constantFrom("0", "1", "9", ".", "25"), maxLength: 15 })),
       (text) => {
@@ -29,12 +29,12 @@ test("parseAddress accepts the same IPv4 addresses as node:net", () => {
   );
 });
 
-test("parseAddress accepts the same IPv6 addresses as node:net, except zone ids", () => {
+test("parseAddress accepts the same IPv6 addresses as node:net, except zone ids", async () => {
   const soup = fc.string({
     unit: fc.constantFrom("0", "1", "f", "abcd", ":", "::", ".", "10.0.0.1"),
     maxLength: 10,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(ipv6, soup), (text) => {
       fc.pre(text.includes(":"));
       assert.equal(parseAddress(text)?.family, isIP(text) === 6 ? "IPv6" : undefined);
@@ -43,8 +43,8 @@ test("parseAddress accepts the same IPv6 addresses as node:net, except zone ids"
   );
 });
 
-test("parseAddress formats IPv6 addresses like the URL class", () => {
-  fc.assert(
+test("parseAddress formats IPv6 addresses like the URL class", async () => {
+  await fc.assert(
     fc.property(ipv6, (text) => {
       const parsed = parseAddress(text)!;
       assert.equal(`[${parsed.address}]`, new URL(`http://[${text}]`).hostname);

@@ -41,14 +41,14 @@ for (const text of [
   });
 }
 
-test("AddressRanges.has agrees with the BlockList of Node.js", () => {
+test("AddressRanges.has agrees with the BlockList of Node.js", async () => {
   const families = [
     { addresses: fc.ipV4(), maxBits: 32, family: "ipv4" },
     { addresses: fc.ipV6(), maxBits: 128, family: "ipv6" },
   ] as const;
   for (const { addresses, maxBits, family } of families) {
     const near = fc.tuple(addresses, addresses, fc.integer({ min: 0, max: maxBits }));
-    fc.assert(
+    await fc.assert(
       fc.property(near, ([network, other, bits]) => {
         const list = new BlockList();
         list.addSubnet(network, bits, family);

@@ -22,13 +22,13 @@ const FAMILIES = [
 ];
 
 for (const { bits, labelBits, radix, suffix, toText } of FAMILIES)
-  test(`reverseZonesOf covers exactly the addresses of a range in ${suffix}, for every prefix length`, () => {
+  test(`reverseZonesOf covers exactly the addresses of a range in ${suffix}, for every prefix length`, async () => {
     const labelsOf = (value: bigint) =>
       Array.from({ length: bits / labelBits }, (_, at) =>
         BigInt.asUintN(labelBits, value >> BigInt(bits - labelBits * (at + 1))).toString(radix),
       );
     const values = fc.bigInt(0n, 2n ** BigInt(bits) - 1n);
-    fc.assert(
+    await fc.assert(
       fc.property(values, fc.nat(bits), fc.nat(bits - 1), (base, prefix, flippedBit) => {
         const range = `${toText(labelsOf(base))}/${prefix}`;
         const labels = labelsOf(base ^ (1n << BigInt(flippedBit)));

@@ -31,12 +31,12 @@ test("Translations.translate keeps the offset in the range, and leaves other add
   assert.deepEqual([translations.has(WEST), translations.has(NORTH)], [true, false]);
 });
 
-test("Translations.originalOf reverses the translation, for ranges of any size and both IP families", () => {
+test("Translations.originalOf reverses the translation, for ranges of any size and both IP families", async () => {
   const bytes = (length: number) => fc.array(fc.nat(255), { minLength: length, maxLength: length });
   const cases = fc
     .constantFrom(4, 16)
     .chain((length) => fc.tuple(bytes(length), bytes(length), fc.integer({ min: 1, max: 8 * length })));
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ([first, second, bits]) => {
       const [address, target] = [ipaddr.fromByteArray(first), ipaddr.fromByteArray(second)];
       fc.pre(!address.match(target, bits));

@@ -115,8 +115,8 @@ function assertOwnResult(predictor: LossPredictor, losses: readonly LostPart[], 
   });
 }
 
-test("LossPredictor gives equal and similar services the results that each would get alone", () => {
-  fc.assert(
+test("LossPredictor gives equal and similar services the results that each would get alone", async () => {
+  await fc.assert(
     fc.property(design, design, fc.constantFrom(...LOSSES), (one, other, losses) => {
       const similar: readonly Design[] = [
         { ...one, rules: other.rules },

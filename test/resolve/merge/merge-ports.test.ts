@@ -92,8 +92,8 @@ for (const { title, lists, union, dropped } of UNIONS) {
   });
 }
 
-test("mergePorts returns valid Service ports, with all ports of the oldest export", () => {
-  fc.assert(
+test("mergePorts returns valid Service ports, with all ports of the oldest export", async () => {
+  await fc.assert(
     fc.property(fc.array(servicePorts, { minLength: 1, maxLength: 4 }), (lists) => {
       const exporters = lists.map((ports) => toExporter(makeState(EAST, { ports }), undefined));
       const { ports } = mergePorts(exporters);

@@ -174,9 +174,9 @@ describe("prioritizeEndpoints", () => {
     assert.deepEqual(summarize(resolve(states)), ["chosen: east 1 25%, west 3 75%"]);
   });
 
-  test("returns what gRPC accepts, and chooses every endpoint that is ready in the slices", () => {
+  test("returns what gRPC accepts, and chooses every endpoint that is ready in the slices", async () => {
     const policies = fc.constantFrom(undefined, {}, CANARY, IN_ORDER);
-    fc.assert(
+    await fc.assert(
       fc.property(exportStates, clusterFacts, policies, (states, facts, rules) => {
         const imported = resolve(states, { facts, failover: wishes(rules && { rules }) });
         if (imported.internalTrafficPolicy === "Local") return;

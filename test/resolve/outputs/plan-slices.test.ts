@@ -57,8 +57,8 @@ function conditions({ ready, serving, terminating }: PlannedEndpoint): string {
   return [ready && "ready", serving && "serving", terminating && "terminating"].filter(Boolean).join(" ");
 }
 
-test("planSlices plans valid slices with unique names", () => {
-  fc.assert(
+test("planSlices plans valid slices with unique names", async () => {
+  await fc.assert(
     fc.property(imports, nodeZones, (imported, zones) => {
       const plans = planSlices({ ...imported, nodeZones: zones });
       assert.equal(new Set(plans.map(({ name }) => name)).size, plans.length);
@@ -77,8 +77,8 @@ test("planSlices plans valid slices with unique names", () => {
   );
 });
 
-test("planSlices plans a slice for each cluster, the first with its record", () => {
-  fc.assert(
+test("planSlices plans a slice for each cluster, the first with its record", async () => {
+  await fc.assert(
     fc.property(imports, (imported) => {
       const plans = planSlices(imported, makeContext());
       for (const { cluster, record } of imported.clusters) {
@@ -90,8 +90,8 @@ test("planSlices plans a slice for each cluster, the first with its record", () 
   );
 });
 
-test("planSlices includes each endpoint once per port, unless it expired", () => {
-  fc.assert(
+test("planSlices includes each endpoint once per port, unless it expired", async () => {
+  await fc.assert(
     fc.property(imports, (imported) => {
       const plans = planSlices(imported, makeContext());
       for (const { cluster, endpoints, demotions = [] } of imported.clusters) {
@@ -117,8 +117,8 @@ test("planSlices includes each endpoint once per port, unless it expired", () =>
   );
 });
 
-test("planSlices offers an endpoint for each port and family that has a ready one", () => {
-  fc.assert(
+test("planSlices offers an endpoint for each port and family that has a ready one", async () => {
+  await fc.assert(
     fc.property(imports, (imported) => {
       if (imported.type === "Headless") return;
       const plans = planSlices(imported, makeContext());
@@ -137,8 +137,8 @@ test("planSlices offers an endpoint for each port and family that has a ready on
   );
 });
 
-test("planSlices marks an endpoint as ready only if its origin reports it as ready", () => {
-  fc.assert(
+test("planSlices marks an endpoint as ready only if its origin reports it as ready", async () => {
+  await fc.assert(
     fc.property(imports, (imported) => {
       const exported = imported.clusters.flatMap(({ endpoints }) =>
         endpoints.map(({ endpoint }) => endpoint),
@@ -215,8 +215,8 @@ test("planSlices compares the conditions of a shared address port by port", () =
   ]);
 });
 
-test("planSlices keeps the conditions of headless endpoints and of unshared addresses, unless their cluster is demoted", () => {
-  fc.assert(
+test("planSlices keeps the conditions of headless endpoints and of unshared addresses, unless their cluster is demoted", async () => {
+  await fc.assert(
     fc.property(imports, (imported) => {
       const exported = imported.clusters.flatMap(({ endpoints }) => endpoints);
       const byAddress = Map.groupBy(exported, ({ endpoint }) => endpoint.address);
@@ -236,8 +236,8 @@ test("planSlices keeps the conditions of headless endpoints and of unshared addr
   );
 });
 
-test("planSlices gives hints to all ready endpoints of a family or to none", () => {
-  fc.assert(
+test("planSlices gives hints to all ready endpoints of a family or to none", async () => {
+  await fc.assert(
     fc.property(imports, nodeZones, (imported, zones) => {
       const plans = planSlices({ ...imported, nodeZones: zones });
       for (const family of ["IPv4", "IPv6"]) {
@@ -259,14 +259,14 @@ test("planSlices gives hints to all ready endpoints of a family or to none", () 
   );
 });
 
-test("planSlices keeps the ports of a slice when other clusters change", () => {
+test("planSlices keeps the ports of a slice when other clusters change", async () => {
   const portsOf = (states: readonly ServiceExportState[], facts: readonly ClusterFacts[]) => {
     const offering = planSlices(resolve(states, { facts }), makeContext()).filter(
       ({ endpoints }) => endpoints.length > 0,
     );
     return new Map(offering.map(({ name, ports }) => [name, ports.map((port) => port.name).join()]));
   };
-  fc.assert(
+  await fc.assert(
     fc.property(exportStates, clusterFacts, clusterFacts, (states, before, after) => {
       const now = portsOf(states, after);
       for (const known of [states, states.slice(1), states.slice(0, -1)]) {
@@ -277,8 +277,8 @@ test("planSlices keeps the ports of a slice when other clusters change", () => {
   );
 });
 
-test("planSlices is stable once its slices exist", () => {
-  fc.assert(
+test("planSlices is stable once its slices exist", async () => {
+  await fc.assert(
     fc.property(imports, (imported) => {
       const plans = planSlices(imported, makeContext());
       const existing = new Set(plans.map(({ name }) => name));

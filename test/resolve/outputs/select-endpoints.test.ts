@@ -187,8 +187,8 @@ test("selectEndpoints demotes nothing if all clusters with endpoints are unreach
   for (const { demotions } of resolve(states, { facts }).clusters) assert.equal(demotions, undefined);
 });
 
-test("selectEndpoints lists an endpoint if one is ready, and only ready ones", () => {
-  fc.assert(
+test("selectEndpoints lists an endpoint if one is ready, and only ready ones", async () => {
+  await fc.assert(
     fc.property(exportStates, clusterFacts, (states, facts) => {
       const endpoints = resolve(states, { facts }).clusters.flatMap((cluster) => cluster.endpoints);
       assert.equal(
@@ -215,7 +215,7 @@ function portsWith(
   );
 }
 
-test("selectEndpoints never leaves a port without endpoints", () => {
+test("selectEndpoints never leaves a port without endpoints", async () => {
   const rules = fc.record({
     tiers: fc.constantFrom<FailoverRules["tiers"]>([], [{ kind: "clusters", clusters: [WEST] }]),
     reserve: fc.constantFrom<FailoverRules["reserve"]>({ from: "none" }, { from: "nextTier" }),
@@ -239,11 +239,11 @@ test("selectEndpoints never leaves a port without endpoints", () => {
     const left = portsWith(after, (planned) => planned.ready || isDraining(planned));
     for (const port of portsWith(resolve(states), ({ ready }) => ready)) assert.ok(left.has(port), port);
   };
-  fc.assert(fc.property(exportStates, clusterFacts, rules, restrictions, check), { numRuns: 1_000 });
+  await fc.assert(fc.property(exportStates, clusterFacts, rules, restrictions, check), { numRuns: 1_000 });
 });
 
-test("selectEndpoints does not change reachable clusters without a policy", () => {
-  fc.assert(
+test("selectEndpoints does not change reachable clusters without a policy", async () => {
+  await fc.assert(
     fc.property(exportStates, clusterFacts, (states, facts) => {
       const isHeard = (cluster: ClusterId): boolean =>
         eligibilityOf(facts.find((known) => known.cluster === cluster)!, rules).kind === "serving";

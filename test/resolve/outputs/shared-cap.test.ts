@@ -20,8 +20,8 @@ function keep(pods: readonly Place[], cap: number): readonly Place[] {
   return keepWithinCap(pods, cap, (pod) => pod, "seed");
 }
 
-test("keepWithinCap fills the cap in the original order, and gives each cluster about its share and at least one place", () => {
-  fc.assert(
+test("keepWithinCap fills the cap in the original order, and gives each cluster about its share and at least one place", async () => {
+  await fc.assert(
     fc.property(anySizes, anyCap, (sizes, cap) => {
       const pods = podsOf(sizes);
       const kept = keep(pods, cap);
@@ -38,8 +38,8 @@ test("keepWithinCap fills the cap in the original order, and gives each cluster 
   );
 });
 
-test("keepWithinCap keeps a lower priority only if the higher one is complete", () => {
-  fc.assert(
+test("keepWithinCap keeps a lower priority only if the higher one is complete", async () => {
+  await fc.assert(
     fc.property(anySizes, anySizes, anyCap, (first, second, cap) => {
       const preferred = podsOf(first);
       const kept = keep([...podsOf(second, 1), ...preferred], cap);
@@ -48,8 +48,8 @@ test("keepWithinCap keeps a lower priority only if the higher one is complete", 
   );
 });
 
-test("keepWithinCap replaces at most two items when one pod goes, in any order of the pods", () => {
-  fc.assert(
+test("keepWithinCap replaces at most two items when one pod goes, in any order of the pods", async () => {
+  await fc.assert(
     fc.property(anySizes, anyCap, fc.nat(), (sizes, cap, gone) => {
       const pods = podsOf(sizes);
       const after = keep(pods.toSpliced(gone % pods.length, 1).toReversed(), cap);

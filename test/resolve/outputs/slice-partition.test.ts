@@ -26,8 +26,8 @@ function changed(before: readonly Chunk<string>[], after: readonly Chunk<string>
   return [...all].filter((number) => old.get(number) !== fresh.get(number)).length;
 }
 
-test("cutIntoChunks puts each item into one chunk, up to the maximum", () => {
-  fc.assert(
+test("cutIntoChunks puts each item into one chunk, up to the maximum", async () => {
+  await fc.assert(
     fc.property(keys, fc.array(fc.nat({ max: 20_000 })), (items, existing) => {
       const chunks = cut(items, existing);
       assert.deepEqual(chunks.flatMap((chunk) => chunk.items).toSorted(), items.toSorted());
@@ -51,8 +51,8 @@ test("cutIntoChunks returns one chunk up to the maximum", () => {
   assert.deepEqual(cut([]), []);
 });
 
-test("cutIntoChunks returns the same chunks once they exist", () => {
-  fc.assert(
+test("cutIntoChunks returns the same chunks once they exist", async () => {
+  await fc.assert(
     fc.property(keys, fc.array(fc.nat({ max: 200 })), (items, existing) => {
       const chunks = cut(items, existing);
       assert.deepEqual(cut(items, numbers(chunks)), chunks);
@@ -61,8 +61,8 @@ test("cutIntoChunks returns the same chunks once they exist", () => {
   );
 });
 
-test("cutIntoChunks changes one chunk for one item, or two for a split or join", () => {
-  fc.assert(
+test("cutIntoChunks changes one chunk for one item, or two for a split or join", async () => {
+  await fc.assert(
     fc.property(keys, fc.nat(), (items, pick) => {
       fc.pre(items.length > 0);
       const before = cut(items);

@@ -122,10 +122,10 @@ test("without a policy nothing is held in reserve, and weights cause a warning",
   assert.equal(shareWarning(plain), undefined);
 });
 
-test("a weighted share is within ten points of its weight, or else the policy warns", () => {
+test("a weighted share is within ten points of its weight, or else the policy warns", async () => {
   const count = fc.integer({ min: 1, max: 40 });
   const weight = fc.integer({ min: 1, max: 1_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(count, count, weight, weight, (east, west, eastWeight, westWeight) => {
       const imported = withPolicy([pods(EAST, east), pods(WEST, west)], weighted(eastWeight, westWeight));
       const meant = (west * westWeight) / (west * westWeight + east * eastWeight);

@@ -11,8 +11,8 @@ function items(all: readonly string[], weight = 1): readonly Pickable[] {
   return all.map((address) => ({ address, weight }));
 }
 
-test("pickSome picks the requested number in the original order", () => {
-  fc.assert(
+test("pickSome picks the requested number in the original order", async () => {
+  await fc.assert(
     fc.property(addresses, fc.nat({ max: 50 }), (all, count) => {
       const picked = pickSome(items(all), count, EAST, CART).map(({ address }) => address);
       assert.equal(picked.length, Math.min(count, all.length));
@@ -24,8 +24,8 @@ test("pickSome picks the requested number in the original order", () => {
   );
 });
 
-test("pickSome does not depend on the order of the items", () => {
-  fc.assert(
+test("pickSome does not depend on the order of the items", async () => {
+  await fc.assert(
     fc.property(addresses, fc.nat({ max: 20 }), (all, count) => {
       const picked = new Set(pickSome(items(all), count, EAST, CART).map(({ address }) => address));
       const turned = pickSome(items(all.toReversed()), count, EAST, CART).map(({ address }) => address);
@@ -34,8 +34,8 @@ test("pickSome does not depend on the order of the items", () => {
   );
 });
 
-test("pickSome changes at most one choice when an item is removed", () => {
-  fc.assert(
+test("pickSome changes at most one choice when an item is removed", async () => {
+  await fc.assert(
     fc.property(addresses, fc.nat({ max: 20 }), fc.nat(), (all, count, lost) => {
       const gone = all[lost % all.length]!;
       const before = pickSome(items(all), count, EAST, CART).map(({ address }) => address);

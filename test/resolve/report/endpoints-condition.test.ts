@@ -48,8 +48,8 @@ for (const { title, service, expected } of [
   });
 }
 
-test("endpointsCondition is True if clients reach an endpoint, else False with the cause", () => {
-  fc.assert(
+test("endpointsCondition is True if clients reach an endpoint, else False with the cause", async () => {
+  await fc.assert(
     fc.property(exportStates, clusterFacts, clusterIps, fc.boolean(), (states, facts, ips, hasPolicy) => {
       const imported = resolve(states, {
         facts,
@@ -63,8 +63,8 @@ test("endpointsCondition is True if clients reach an endpoint, else False with t
   );
 });
 
-test("findShift compares any two results, and finds no move between equal ones", () => {
-  fc.assert(
+test("findShift compares any two results, and finds no move between equal ones", async () => {
+  await fc.assert(
     fc.property(
       exportStates,
       exportStates,

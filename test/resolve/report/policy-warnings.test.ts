@@ -53,8 +53,8 @@ for (const { name, warn } of [
     warn: (rules: FailoverRules, [own]: readonly PolicyMember[]) => warningsForRules(rules, own!),
   },
 ]) {
-  test(`${name} reports no tier as unused that has a cluster`, () => {
-    fc.assert(
+  test(`${name} reports no tier as unused that has a cluster`, async () => {
+    await fc.assert(
       fc.property(fc.array(tierRule, { maxLength: 5 }), members, (tiers, known) => {
         const rules = { ...DEFAULT_RULES, tiers };
         const warnings = warn(rules, known).filter(({ reason }) => reason === "TierNeverUsed");
@@ -74,8 +74,8 @@ for (const { name, warn } of [
   });
 }
 
-test("warningsForTiers has no warning for the default tiers", () => {
-  fc.assert(
+test("warningsForTiers has no warning for the default tiers", async () => {
+  await fc.assert(
     fc.property(members, (known) => assert.deepEqual(warningsForTiers(DEFAULT_RULES, [], known, EAST), [])),
   );
 });

@@ -51,8 +51,8 @@ test("trafficOf explains why a service has no traffic", () => {
   assert.deepEqual(trafficOf(resolve([eastDown])), { to: "nothing", shares: [], because });
 });
 
-test("trafficOf has the shares of the routes, also where it only counts endpoints", () => {
-  fc.assert(
+test("trafficOf has the shares of the routes, also where it only counts endpoints", async () => {
+  await fc.assert(
     fc.property(exportStates, clusterIps, (states, ips) => {
       const ready = states.map(({ cluster, record: { type, ipFamilies }, endpoints }) =>
         makeState(

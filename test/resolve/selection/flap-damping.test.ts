@@ -78,11 +78,11 @@ test("FlapDamping ignores repeated failures and recoveries", () => {
   assert.equal(log.size, 1);
 });
 
-test("FlapDamping.sweep deletes entries after the longest hold", () => {
+test("FlapDamping.sweep deletes entries after the longest hold", async () => {
   const times = fc
     .array(fc.nat({ max: 30 * MINUTE_MS }), { maxLength: 50 })
     .map((all) => all.sort((a, b) => a - b));
-  fc.assert(
+  await fc.assert(
     fc.property(times, (all) => {
       const log = flapped(all.map((at, index) => at + index * 2 * SECOND_MS));
       log.sweep(25 * HOUR_MS);

@@ -16,9 +16,9 @@ test("IsolationLog.isolatedMs includes an isolation that has not ended", () => {
   assert.equal(new IsolationLog().isolatedMs(0, 350), 0);
 });
 
-test("IsolationLog.isolatedMs is the time without connection", () => {
+test("IsolationLog.isolatedMs is the time without connection", async () => {
   const steps = fc.array(fc.tuple(fc.boolean(), fc.integer({ min: 1, max: 100 })), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (spans) => {
       const log = new IsolationLog();
       let nowMs = 0;

@@ -31,9 +31,9 @@ for (const { rttMs, before, text } of CASES) {
   });
 }
 
-test("rttBandOf is stable for the same round trip, and grows with it", () => {
+test("rttBandOf is stable for the same round trip, and grows with it", async () => {
   const rtts = fc.double({ min: 0, max: 2_000, noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(rtts, rtts, fc.nat({ max: UNKNOWN_BAND }), (a, b, before) => {
       const band = rttBandOf(a, before);
       assert.equal(rttBandOf(a, band), band);

@@ -87,8 +87,8 @@ const rules = fc.record({
   panicThreshold: fc.double({ min: 0, max: 1, noNaN: true }),
 });
 
-test("spillLoads sums to 1 if a tier has enough ready endpoints, else to 0", () => {
-  fc.assert(
+test("spillLoads sums to 1 if a tier has enough ready endpoints, else to 0", async () => {
+  await fc.assert(
     fc.property(tiers, rules, (healths, spill) => {
       const sum = spillLoads(healths, spill).reduce((total, { loadRatio }) => total + loadRatio, 0);
       const hasReady = healths.some(({ ready, isEnough }) => ready > 0 && isEnough);
@@ -97,8 +97,8 @@ test("spillLoads sums to 1 if a tier has enough ready endpoints, else to 0", () 
   );
 });
 
-test("spillLoads gives no load to a tier without ready endpoints, and never a negative load", () => {
-  fc.assert(
+test("spillLoads gives no load to a tier without ready endpoints, and never a negative load", async () => {
+  await fc.assert(
     fc.property(tiers, rules, (healths, spill) => {
       spillLoads(healths, spill).forEach(({ loadRatio }, at) => {
         assert.ok(loadRatio >= 0);
@@ -108,8 +108,8 @@ test("spillLoads gives no load to a tier without ready endpoints, and never a ne
   );
 });
 
-test("spillLoads never lowers the load of a tier when more of its endpoints become ready", () => {
-  fc.assert(
+test("spillLoads never lowers the load of a tier when more of its endpoints become ready", async () => {
+  await fc.assert(
     fc.property(tiers, rules, fc.nat(7), (healths, spill, chosen) => {
       const better = healths.map((each, at) =>
         at === chosen ? { ...each, ready: Math.min(each.total, each.ready + 1) } : each,

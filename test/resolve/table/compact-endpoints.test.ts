@@ -9,9 +9,9 @@ import { clusterFacts, exportStates, makeEndpoint, makeState, resolve, WEST } fr
 
 const nodeZones = ["eu-a", "eu-b"];
 
-test("Packer.pack returns an equal service", () => {
+test("Packer.pack returns an equal service", async () => {
   const packer = new Packer();
-  fc.assert(
+  await fc.assert(
     fc.property(exportStates, clusterFacts, (states, facts) => {
       const imported = resolve(states, { facts });
       const packed = packer.pack(imported);
@@ -24,12 +24,12 @@ test("Packer.pack returns an equal service", () => {
   );
 });
 
-test("Packer.pack reuses only what is unchanged in the previous service", () => {
+test("Packer.pack reuses only what is unchanged in the previous service", async () => {
   const packer = new Packer();
   const places = { zone: fc.constantFrom("eu-a", "eu-b"), node: fc.constantFrom("n1", "n2") };
   const conditions = { ready: fc.boolean(), serving: fc.boolean(), terminating: fc.boolean() };
   const differing = fc.array(fc.record({ ...conditions, ...places }, { requiredKeys: [] }), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(exportStates, differing, clusterFacts, (states, changed, facts) => {
       const later = states.map((state) => ({
         ...state,

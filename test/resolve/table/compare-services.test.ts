@@ -19,8 +19,8 @@ import {
   WEST,
 } from "../builders.ts";
 
-test("isSameService ignores only versions and times", () => {
-  fc.assert(
+test("isSameService ignores only versions and times", async () => {
+  await fc.assert(
     fc.property(exportStates, clusterFacts, (states, facts) => {
       const imported = resolve(states, { facts });
       const copy = structuredClone(imported);

@@ -36,11 +36,11 @@ test("hasLosses ignores endpoints that are added or recover", () => {
   assert.ok(!hasLosses(cart(2), cart(2)));
 });
 
-test("hasLosses is the same for packed services", () => {
+test("hasLosses is the same for packed services", async () => {
   const packer = new Packer();
   const changes = fc.record({ ready: fc.boolean(), zone: fc.constantFrom("eu-a", "eu-b") });
   const differing = fc.array(changes, { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(exportStates, differing, clusterFacts, (states, changed, facts) => {
       const later = states.map((state) => ({
         ...state,

@@ -8,10 +8,10 @@ import { CART, makeState, resolve, WEST } from "../builders.ts";
 
 const cart = resolve([makeState(WEST)]);
 
-test("Table.with has the content of a Map, and does not change the earlier table", () => {
+test("Table.with has the content of a Map, and does not change the earlier table", async () => {
   const name = fc.nat({ max: 30 }).map((at) => parseServiceName(`shop/s${at}`));
   const change = fc.array(fc.tuple(name, fc.boolean()), { maxLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 10 }), (changes) => {
       const model = new Map<ServiceName, ImportedService>();
       let table = Table.empty;

@@ -84,7 +84,7 @@ test("hasMoved is true if traffic has left a dead cluster, and false if only a s
   assert.equal(hasMoved(resolve(states, { facts, failover: preferring(EAST) })), false);
 });
 
-test("status, explain and forecasts give each port and IP family the shares of the slices", () => {
+test("status, explain and forecasts give each port and IP family the shares of the slices", async () => {
   const clusters = [EAST, WEST, NORTH];
   const pod = fc.record({
     ready: fc.constantFrom(true, true, true, false),
@@ -121,7 +121,7 @@ test("status, explain and forecasts give each port and IP family the shares of t
     nodeZones: fc.constantFrom<readonly string[]>([], ["1"], ["1", "2"], ["1", "2", "4"]),
   });
   const differing = { ports: 0, families: 0, hints: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.tuple(exporter, exporter, exporter),
       policy,

@@ -59,7 +59,7 @@ const settings = fc.record({
 
 test("a changed Corefile parses and forwards all zones, a second run changes nothing, and the removal restores it", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       corefiles,
       fc.boolean(),
       fc.array(settings, { minLength: 1, maxLength: 3 }),
@@ -89,11 +89,11 @@ test("parseCorefile reads quotes, comments, commas and a block without braces as
   ]);
 });
 
-test("parseCorefile throws only CorefileError, whatever the text", () => {
+test("parseCorefile throws only CorefileError, whatever the text", async () => {
   for (const text of [". {", '. {\nlog "\n}', "}", ". {\n".repeat(100_000)])
     assert.throws(() => parseCorefile(text), CorefileError);
   const texts = fc.string({ unit: fc.constantFrom("{", "}", '"', "\\", "#", ",", " ", "\n", "a", "import") });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       try {
         parseCorefile(text);

@@ -55,7 +55,9 @@ export const WORLDS = {
   incidents: (seed) => play(seed, new IncidentWorld(`incidents ${seed}`), INCIDENT_STEPS),
   terms: (seed) => play(seed, new TermWorld(`terms ${seed}`), TERM_STEPS),
   takeovers: (seed) => play(seed, new TakeoverWorld(`takeovers ${seed}`), TAKEOVER_STEPS),
-  laws: async (seed) => void (await checkLaws(seed)),
+  laws: async (seed) => {
+    await checkLaws(seed);
+  },
   isolation: playIsolation,
   networks: playTwoNetworks,
 } satisfies Record<string, (seed: number, dataPlane: SimulatedPlane) => Promise<unknown>>;

@@ -52,7 +52,7 @@ export class Timeline {
   }
 
   #rise(from: number): void {
-    for (let at = from; at > 0; ) {
+    for (let at = from; at > 0;) {
       const parent = (at - 1) >> 1;
       if (!isBefore(this.#heap[at]!, this.#heap[parent]!)) return;
       [this.#heap[at], this.#heap[parent]] = [this.#heap[parent]!, this.#heap[at]!];

@@ -1,15 +1,7 @@
 import type { JsonObject } from "../objects.ts";
 
 export type Verb =
-  | "get"
-  | "list"
-  | "watch"
-  | "create"
-  | "update"
-  | "patch"
-  | "delete"
-  | "deletecollection"
-  | "apply";
+  "get" | "list" | "watch" | "create" | "update" | "patch" | "delete" | "deletecollection" | "apply";
 
 /** Requests to which a fault applies. An absent property matches everything. */
 export interface FaultMatch {

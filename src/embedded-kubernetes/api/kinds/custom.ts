@@ -72,7 +72,7 @@ function columnOf({ name, type, priority = 0, jsonPath }: CrdColumn): Column {
 }
 
 function cellOf(json: KubeObject, jsonPath: string, type: CrdColumn["type"], nowMs: number): Json {
-  const [value] = JSONPath<Json[]>({ json, path: `$${jsonPath}`, eval: "safe" });
+  const [value] = JSONPath({ json, path: `$${jsonPath}`, eval: "safe" }) as Json[];
   if (value === undefined) return null;
   if (type === "date") return typeof value === "string" ? ageText(value, nowMs) : "<invalid>";
   return type === "string" && typeof value !== "string" ? JSON.stringify(value) : value;

@@ -31,7 +31,9 @@ export const CLUSTER_CASES: readonly Case[] = [
     name: "a cluster is shut down in order: its daemon, then its pods",
     async run(stage) {
       await stopDaemons(stage.server, stage.undo);
-      stage.undo.defer(async () => void (await stage.shop.addPods()));
+      stage.undo.defer(async () => {
+        await stage.shop.addPods();
+      });
       await stage.expectFailover({
         limitSeconds: PROMISED_SECONDS.afterShutdown,
         delayMs: DRAIN_MS,
@@ -55,7 +57,9 @@ export const CLUSTER_CASES: readonly Case[] = [
       const shop = await stage.openShop("ending");
       await sleep(FIRST_CHECKS_MS);
       await stopDaemons(stage.server, stage.undo);
-      stage.undo.defer(async () => void (await shop.addPods()));
+      stage.undo.defer(async () => {
+        await shop.addPods();
+      });
       await stage.expectFailover({
         shop,
         limitSeconds: PROMISED_SECONDS.pod,

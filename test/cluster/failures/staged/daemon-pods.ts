@@ -37,7 +37,9 @@ export async function stopDaemons(cluster: TestCluster, undo: AsyncDisposableSta
   const scale = (replicas: number) =>
     cluster.api.merge(resourcePath("deployments", SYSTEM, "causeway"), { spec: { replicas } });
   await scale(0);
-  undo.defer(async () => void (await scale(REPLICAS)));
+  undo.defer(async () => {
+    await scale(REPLICAS);
+  });
   await until("the daemons to end", async () => assert.equal((await daemonPods(cluster)).length, 0));
 }
 

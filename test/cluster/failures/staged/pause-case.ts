@@ -28,7 +28,9 @@ export const PAUSED_CHECKS: Case = {
     await Promise.all(shop.pods.map(refuseDaemon));
     await until("traffic to leave", () => shop.assertLeft());
 
-    undo.defer(async () => void (await set.command(client, "resume")));
+    undo.defer(async () => {
+      await set.command(client, "resume");
+    });
     await expectCommand(
       "pause --for 2h --reason firewall",
       0,

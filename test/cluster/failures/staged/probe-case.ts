@@ -26,7 +26,9 @@ export const HANGING_PROGRAMS: Case = {
       Promise.all(
         pods.map((pod) => server.exec(shop.namespace, pod.name, `pkill -${name} -f 'hanging-[s]erver'`)),
       );
-    undo.defer(async () => void (await signal("HUP", shop.pods)));
+    undo.defer(async () => {
+      await signal("HUP", shop.pods);
+    });
     const pod = shop.pods[0]!;
     await stage.expectFailover({
       name: "one pod",

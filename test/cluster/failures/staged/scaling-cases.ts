@@ -129,7 +129,7 @@ class Pair {
 
   assertNoneCrossed(when: string, sinceMs: number): void {
     const { client: own, notes } = this.#stage;
-    for (const { sent, lost } of this.statsSince(when, sinceMs)) assert.ok(lost < sent, notes.at(-1)!);
+    for (const { sent, lost } of this.statsSince(when, sinceMs)) assert.ok(lost < sent, notes.at(-1));
     for (const client of this.clients)
       for (const request of client.since(sinceMs)) {
         const { target, pod, atMs, sourcePort } = request;

@@ -8,14 +8,7 @@ export const DEADLINE_MS = 120_000;
 const CATCH_UP_MS = 40_000;
 
 export type Rule =
-  | "lost"
-  | "returned"
-  | "stale"
-  | "unreported"
-  | "exit"
-  | "full lists"
-  | "open files"
-  | "writes at rest";
+  "lost" | "returned" | "stale" | "unreported" | "exit" | "full lists" | "open files" | "writes at rest";
 
 export interface Violation {
   readonly rule: Rule;

@@ -14,13 +14,7 @@ import type { EndpointPort, Port } from "../../../../src/model/record.ts";
  * - `unnoticed`: the daemon need not know. Traffic may go there, and need not.
  */
 export type FaultKind =
-  | "clusterDown"
-  | "pathBroken"
-  | "nodeDown"
-  | "serviceFailed"
-  | "endpointFailed"
-  | "stale"
-  | "unnoticed";
+  "clusterDown" | "pathBroken" | "nodeDown" | "serviceFailed" | "endpointFailed" | "stale" | "unnoticed";
 
 export interface Fault {
   readonly kind: FaultKind;
