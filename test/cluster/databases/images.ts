@@ -53,9 +53,10 @@ export async function addKafkaImage(folder: string): Promise<void> {
   });
 }
 
-function installKafka(): Promise<string> {
+async function installKafka(): Promise<string> {
   const [pom, client] = [join(SOURCES, "pom.xml"), join(SOURCES, "KafkaClient.java")];
-  const key = hash("sha256", [pom, client].map((file) => readFileSync(file, "utf8")).join() + JAVA_MODULES);
+  const sources = [pom, client].map((file) => readFileSync(file, "utf8"));
+  const key = hash("sha256", [...sources, JAVA_MODULES, await run("javac", ["--version"])].join());
   return cached(`kafka-${key.slice(0, 16)}`, async (into) => {
     log("Installing Kafka from Maven Central. This is done once.");
     const libraries = `${into}/opt/kafka/libs`;

@@ -38,7 +38,12 @@ export async function installPrograms(): Promise<InstalledPrograms> {
   return { go, python, java: `${javaHome}/bin/java`, javaClasses, runtimeFolders: [pythonHome, javaHome] };
 }
 
-function cachedFrom(name: string, make: (file: string, into: string) => Promise<void>): Promise<string> {
+async function cachedFrom(
+  name: string,
+  make: (file: string, into: string) => Promise<void>,
+): Promise<string> {
   const file = join(SOURCES, name);
-  return cached(`pools-${hash("sha256", readFileSync(file)).slice(0, 16)}`, (into) => make(file, into));
+  const versions = await Promise.all(["python3", "javac"].map((tool) => run(tool, ["--version"])));
+  const key = hash("sha256", [readFileSync(file, "utf8"), ...versions].join());
+  return cached(`pools-${key.slice(0, 16)}`, (into) => make(file, into));
 }

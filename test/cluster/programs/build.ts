@@ -222,7 +222,7 @@ async function compileKubernetes(version: string, into: string, signal: AbortSig
       join(module, "go.mod"),
       [
         "module causeway.dev/test/cluster/kubernetes",
-        "go 1.26.0",
+        "go 1.27.0",
         `require k8s.io/kubernetes v${version}`,
         ...replaced.map((name) => `replace ${name} => ${name} ${staging}`),
         "",
