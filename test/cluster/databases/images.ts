@@ -119,6 +119,7 @@ async function writeLayer(
   const files = [...TOOLS.map((name) => [`/usr/bin/${name}`, `/bin/${name}`] as const), ...programs];
   await copyWithLibraries(layer, files, await findPackages());
   mkdirSync(join(layer, "etc"), { recursive: true });
+  cpSync("/etc/ld.so.cache", join(layer, "etc/ld.so.cache")); // A library may be outside the default folders.
   writeFileSync(join(layer, "etc/hosts"), "127.0.0.1 localhost\n"); // The stand-in for the kubelet writes none.
   for (const [path, command] of Object.entries(scripts)) {
     mkdirSync(dirname(join(layer, path)), { recursive: true });
