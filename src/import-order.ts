@@ -166,7 +166,7 @@ function forbidDemo(files: string, folder: string): OxlintOverride {
 const { $schema: _, ...rules } = base;
 
 export default defineConfig({
-  // The types of imported JSON have no tuples.
+  // TypeScript reads each `["error", options]` in the JSON file as a plain array, but OxlintConfig requires a pair.
   ...(rules as unknown as OxlintConfig),
   overrides: [
     ...FOLDERS.flat().flatMap(restrictFolder),
