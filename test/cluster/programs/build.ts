@@ -119,9 +119,14 @@ const GROUPS = {
   karmada: {
     name: "karmada",
     module: KARMADA_FLEET_MODULE,
-    packages: ["aggregated-apiserver", "controller-manager", "karmadactl", "scheduler", "webhook"].map(
-      (name) => `github.com/karmada-io/karmada/cmd/${name}`,
-    ),
+    packages: [
+      "agent",
+      "aggregated-apiserver",
+      "controller-manager",
+      "karmadactl",
+      "scheduler",
+      "webhook",
+    ].map((name) => `github.com/karmada-io/karmada/cmd/${name}`),
   },
   fleet: {
     name: "fleet",
