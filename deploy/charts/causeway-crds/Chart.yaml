@@ -6,6 +6,5 @@ version: 0.15.0
 appVersion: 0.15.0
 kubeVersion: ">=1.25.0-0"
 annotations:
-  catalog.cattle.io/hidden: "true"
   catalog.cattle.io/namespace: causeway-system
   catalog.cattle.io/release-name: causeway-crds
