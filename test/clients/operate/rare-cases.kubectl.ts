@@ -8,7 +8,7 @@ import type { View } from "../../../src/http/ui/views.ts";
 import { reverseName } from "../../../src/model/network/reverse-zones.ts";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { dig, digInOrder, exportService, unexportService } from "../../daemon/demo-clusters.ts";
-import { EXPORTS, MEMBERS } from "../../daemon/kinds.ts";
+import { CRDS, EXPORTS, MEMBERS } from "../../daemon/kinds.ts";
 import { eventually } from "../../support/eventually.ts";
 import { causeway } from "../../support/run-command.ts";
 import { ShellCommand } from "../../support/shell.ts";
@@ -24,6 +24,15 @@ const { demo, folder, kubectl } = await useDemo({
 const [east, west] = demo.clusters as [RunningCluster, RunningCluster];
 const UDP = { name: "dns", protocol: "UDP", port: 53 };
 const TCP = { name: "http", port: 80 };
+const CILIUM_NODES_CRD = {
+  metadata: { name: "ciliumnodes.cilium.io" },
+  spec: {
+    group: "cilium.io",
+    scope: "Cluster",
+    names: { plural: "ciliumnodes", kind: "CiliumNode" },
+    versions: [{ name: "v2", served: true, storage: true, schema: { openAPIV3Schema: { type: "object" } } }],
+  },
+};
 
 /** Exports a Service that selects the pods of an example. */
 function serve(cluster: RunningCluster, name: string, app: string, spec: object, namespace = "shop"): void {
@@ -122,7 +131,7 @@ test("the reports say that a namespace is being deleted, until it is gone", asyn
   unexportService(east, "web", "lab");
 });
 
-test("drain suggests no restart for a ClusterSet IP with only UDP ports, unless a data plane is unknown", async () => {
+test("drain suggests no restart for a ClusterSet IP with only UDP ports, unless a data plane is unknown or Cilium", async () => {
   const specs = {
     flows: { ports: [UDP] },
     pods: { ports: [UDP], clusterIP: "None" },
@@ -154,6 +163,14 @@ test("drain suggests no restart for a ClusterSet IP with only UDP ports, unless 
   await awaitCommand("status --context north", 1, /DataPlaneUnknown/);
   await expectCommand(reconnect, 1, /^ +shop\/flows /m);
   await annotateNodes("-");
+  await awaitCommand(reconnect, 1, /^(?!.*flows)/s);
+
+  // The clients in west keep their sockets, because the pods are still in their own Service.
+  west.api.storage.create(CRDS, CILIUM_NODES_CRD);
+  await awaitCommand(reconnect, 1, /^ +shop\/flows /m);
+  const onCilium = await expectCommand(`drain west --service shop/flows ${CONTEXTS}`, 0, /reconnect west/);
+  assert.doesNotMatch(onCilium, unneeded);
+  west.api.storage.delete(CRDS, CILIUM_NODES_CRD.metadata);
   west.api.storage.patch(MEMBERS, { name: west.id }, { spec: { drain: null } });
   for (const name of Object.keys(specs)) for (const cluster of [east, west]) unexportService(cluster, name);
 });
