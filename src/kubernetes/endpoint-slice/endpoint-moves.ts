@@ -5,7 +5,13 @@ import { RESERVE_CONDITIONS } from "../../resolve/outputs/endpoint-conditions.ts
 import type { PlannedEndpoint, SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { StringMap } from "../../text/json.ts";
-import { addressKey, isReached, type ReachedEndpoints, reachedIn } from "../objects/reached-endpoints.ts";
+import {
+  addressKey,
+  idleIn,
+  isReached,
+  type ReachedEndpoints,
+  reachedIn,
+} from "../objects/reached-endpoints.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 
@@ -75,7 +81,17 @@ export class EndpointMoves {
         this.#moving.set(key, (this.#moving.get(key) ?? 0) + 1);
         this.#losing.add(name);
       }
+      this.#countIdle(slice, wanted);
     }
+  }
+
+  /** Cilium also drops an endpoint that got no traffic in the slice that loses it. Such an endpoint need not stay there while it moves. */
+  #countIdle(slice: EndpointSliceObject, wanted: ReadonlySet<number>): void {
+    const idle = [...idleIn(slice)].filter((key) => wanted.has(key));
+    if (idle.length === 0) return;
+    const plan = this.#plans.find(({ name }) => name === slice.meta.name);
+    const staying = new Set(plan?.endpoints.map(({ endpoint }) => addressKey(endpoint.address)));
+    for (const key of idle) if (!staying.has(key)) this.#moving.set(key, (this.#moving.get(key) ?? 0) + 1);
   }
 
   /** Counts the endpoints of a planned slice that other slices have yet to lose. */

@@ -62,6 +62,28 @@ export class EndpointConditions {
   }
 }
 
+/**
+ * Lists each target port of an endpoint in only one part, for a data plane with `hasOneBackendPerTarget`. That is the part with the best
+ * conditions. A port with the same target joins it if its conditions are equal, and is otherwise left out.
+ */
+export function withOnePartPerTarget(parts: readonly PartWithConditions[]): readonly PartWithConditions[] {
+  if (parts.length === 1) return parts;
+  const ranked = parts.toSorted((a, b) => rankOf(b.conditions) - rankOf(a.conditions));
+  const portsByPart = new Map<PartWithConditions, EndpointPort[]>();
+  const bestByTarget = new Map<string, PartWithConditions>();
+  for (const part of ranked) {
+    for (const port of part.ports) {
+      const best = bestByTarget.getOrInsert(portKey(port), part);
+      if (rankOf(best.conditions) === rankOf(part.conditions)) portsByPart.getOrInsert(best, []).push(port);
+    }
+  }
+  return Array.from(portsByPart, ([part, ports]) =>
+    ports.length === part.ports.length && ports.every((port, at) => port === part.ports[at])
+      ? part
+      : { ...part, ports },
+  );
+}
+
 function findSharedAddresses({ clusters }: ImportedService, family: IpFamily): ReadonlySet<string> {
   const seen = new Set<string>();
   const shared = new Set<string>();
