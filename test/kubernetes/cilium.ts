@@ -1,40 +1,51 @@
 import type { Clock } from "../../src/runtime/clock.ts";
 import type { JsonObject } from "../../src/text/json.ts";
 import { fields, items, text } from "../../src/text/json.ts";
+import { backendsOfSlice, type CiliumBackend, keyOfBackend } from "../sim/failover/judge/cilium.ts";
 import type { MemoryApi } from "./memory-api.ts";
 
 const SLICES = "endpointslices.discovery.k8s.io";
 
-/** The backends in the slices of a Service, as `<address>:<port>/<protocol>`. */
+/** The backends of a slice in any state, by `<address>:<port>/<protocol>`. */
 interface SliceEvent {
   readonly slice: string;
   readonly service: string;
-  readonly backends: ReadonlySet<string>;
+  readonly backends: ReadonlyMap<string, CiliumBackend>;
 }
 
 /**
  * Models how Cilium 1.18 to 1.20 reads EndpointSlices (pkg/loadbalancer/reflectors/k8s.go). Cilium processes events in batches.
  * First, it removes the backends that a changed slice has lost, even if other slices have them. Then it adds the backends of the
- * changed slices.
+ * changed slices, which replace those with the same address and port. A ticker ends the batches, and starts with this object.
  */
 export class CiliumBackends {
   readonly #clock: Clock;
   readonly #batchMs: number;
+  readonly #startMs: number;
   readonly #slices = new Map<string, SliceEvent>();
   /** State of each slice when its last batch was processed. */
   readonly #processed = new Map<string, SliceEvent>();
-  readonly #backends = new Map<string, Set<string>>();
+  readonly #backends = new Map<string, Map<string, CiliumBackend>>();
   #batch: SliceEvent[] = [];
 
   /** @param batchMs how long events are collected: 500 in Cilium; 0 processes each event separately, as at the end of a batch */
   constructor(api: MemoryApi, clock: Clock, batchMs: number, signal: AbortSignal) {
     this.#clock = clock;
     this.#batchMs = batchMs;
+    this.#startMs = clock.now();
     void this.#follow(api, signal);
   }
 
+  /** The backends that can get new connections, as `<address>:<port>/<protocol>`. */
   backendsOf(service: string): ReadonlySet<string> {
-    return this.#backends.get(service) ?? new Set();
+    const usable = this.listBackends(service).filter(
+      ({ state }) => state === "active" || state === "terminating",
+    );
+    return new Set(usable.map(keyOfBackend));
+  }
+
+  listBackends(service: string): readonly CiliumBackend[] {
+    return [...(this.#backends.get(service)?.values() ?? [])];
   }
 
   /** Watches the slices, and connects again after an outage of the API server. */
@@ -44,7 +55,7 @@ export class CiliumBackends {
       const listed = api.keys(SLICES).map((key) => api.get(SLICES, key) ?? {});
       const keys = new Set(listed.map(keyOf));
       for (const [slice, before] of this.#slices)
-        if (!keys.has(slice)) this.#add({ ...before, backends: new Set() });
+        if (!keys.has(slice)) this.#add({ ...before, backends: new Map() });
       for (const object of listed) this.#take({ type: "MODIFIED", object });
       await api.watch({ path, query: {}, signal }, (event) => this.#take(event)).catch(() => {});
       await new Promise<void>((resolve) => {
@@ -60,7 +71,7 @@ export class CiliumBackends {
     // A watch with a label selector reports a slice as deleted when the slice no longer matches.
     const before = this.#slices.get(next.slice);
     if (before !== undefined && before.service !== next.service)
-      this.#add({ ...before, backends: new Set() });
+      this.#add({ ...before, backends: new Map() });
     if (next.service !== "") this.#add(next);
   }
 
@@ -69,22 +80,25 @@ export class CiliumBackends {
     this.#slices.set(event.slice, event);
     if (this.#batch.length > 1) return;
     if (this.#batchMs === 0) this.#process();
-    else void this.#clock.sleep(this.#batchMs).then(() => this.#process());
+    else void this.#clock.sleep(this.#untilTickMs()).then(() => this.#process());
+  }
+
+  #untilTickMs(): number {
+    return this.#batchMs - ((this.#clock.now() - this.#startMs) % this.#batchMs);
   }
 
   #process(): void {
     const latest = new Map(this.#batch.map((event) => [`${event.service} ${event.slice}`, event]));
     this.#batch = [];
     for (const service of new Set(Array.from(latest.values(), (event) => event.service))) {
-      const backends = this.#backends.get(service) ?? new Set();
-      this.#backends.set(service, backends);
+      const backends = this.#backends.getOrInsert(service, new Map());
       const events = [...latest].filter(([, event]) => event.service === service);
       for (const [key, event] of events) {
-        for (const backend of this.#processed.get(key)?.backends ?? [])
+        for (const backend of this.#processed.get(key)?.backends.keys() ?? [])
           if (!event.backends.has(backend)) backends.delete(backend);
       }
       for (const [key, event] of events) {
-        for (const backend of event.backends) backends.add(backend);
+        for (const [name, backend] of event.backends) backends.set(name, backend);
         this.#processed.set(key, event);
       }
     }
@@ -93,10 +107,11 @@ export class CiliumBackends {
 
 function eventOf(slice: JsonObject, isDeleted: boolean): SliceEvent {
   const service = serviceOf(fields(fields(slice.metadata).labels));
+  const backends = isDeleted || service === "" ? [] : backendsOfSlice(slice);
   return {
     slice: keyOf(slice),
     service,
-    backends: isDeleted || service === "" ? new Set() : backendsOf(slice),
+    backends: new Map(backends.map((each) => [keyOfBackend(each), each])),
   };
 }
 

@@ -46,14 +46,17 @@ export class ClientWorld implements AsyncDisposable {
   readonly #pauseRandom: Random;
   readonly #scene: Scene;
   readonly #setups = new Map<string, Setup>();
+  /** Whether both ports lead to the same port of the pods. Only Cilium treats that in its own way. */
+  readonly #sharesTargetPort: boolean;
   #stepCount = 0;
 
   constructor(seed: string, dataPlane?: SimulatedPlane) {
     this.#random = seededRandom(seed);
     this.#pauseRandom = seededRandom(`${seed} pause`);
+    this.#sharesTargetPort = dataPlane === "cilium" && seededRandom(`${seed} targets`)() < 0.5;
     for (const service of SERVICES) this.#chooseSetups(service);
     const { ports } = this.#setupOf(CART, EAST);
-    const podPorts = ports.map((port) => ({ ...port, targetPort: port.port + TARGET_PORT_OFFSET }));
+    const podPorts = ports.map((port) => ({ ...port, targetPort: this.#targetOf(port) }));
     this.#scene = new Scene(seed, podPorts, { hasIstio: true, dataPlane });
   }
 
@@ -145,6 +148,10 @@ export class ClientWorld implements AsyncDisposable {
     return this.#setups.get(`${service} ${cluster}`)!;
   }
 
+  #targetOf({ port }: Port): number {
+    return (this.#sharesTargetPort ? HTTP.port : port) + TARGET_PORT_OFFSET;
+  }
+
   #splitPods(): void {
     for (const service of SERVICES)
       for (const cluster of OTHERS) {
@@ -160,7 +167,7 @@ export class ClientWorld implements AsyncDisposable {
   #scale(service: ServiceName, cluster: ClusterId): string {
     const setup = this.#setupOf(service, cluster);
     const kinds = (setup.kinds ?? [setup.ports]).map((ports) =>
-      ports.map((port) => ({ ...port, port: port.port + TARGET_PORT_OFFSET })),
+      ports.map((port) => ({ ...port, port: this.#targetOf(port) })),
     );
     const prefix = `10.${CLUSTERS.indexOf(cluster) + 1}.${SERVICES.indexOf(service)}`;
     const pods = Array.from({ length: pick(this.#random, POD_COUNTS) }, (_, at) => {

@@ -5,12 +5,20 @@ import { fields, items, type JsonObject, text } from "../../../../src/text/json.
 import { AnySchema, ClusterLoadAssignmentSchema } from "../../../../src/wire/gen/xds/xds_pb.js";
 import { addressesIn, decode } from "../../../dns/decode.ts";
 import { query } from "../../../dns/wire.ts";
+import {
+  chooseAsCilium,
+  type Frontend,
+  keyOfBackend,
+  listCiliumBackends,
+  listCiliumUdpFlowKeepers,
+} from "./cilium.ts";
 import { type Backend, MODELS } from "./data-planes.ts";
 import type { Export, Truth } from "./truth.ts";
 import { chooseAsZtunnel } from "./ztunnel.ts";
 
 const OUTSIDE_ZONE = "global.example.com";
 export const SERVICE_ENTRIES = "serviceentries.networking.istio.io";
+const SLICES = "endpointslices.discovery.k8s.io";
 const BOTH_FAMILIES: readonly IpFamily[] = ["IPv4", "IPv6"];
 
 /** Everything that the daemon gives to clients and people, in the form in which they receive it. */
@@ -47,8 +55,8 @@ export interface Client {
   readonly destinations: readonly Destination[];
   /** Addresses that it uses without another change by the daemon, if all destinations fail. */
   readonly reserve?: readonly string[];
-  /** Addresses on which its UDP flows stay. */
-  readonly kept?: readonly string[];
+  /** Where its UDP flows stay. */
+  readonly kept?: readonly Destination[];
   /** Addresses that Envoy uses in panic mode, when no endpoint is ready: every endpoint with the port, regardless of its conditions. */
   readonly inPanic?: readonly string[];
   readonly attached?: Attached;
@@ -151,7 +159,7 @@ function byDataPlanes(
 ): readonly Omit<Client, "kind">[] {
   const { dataPlane = "kube-proxy" } = truth;
   const portName = findPort(service, port)?.name;
-  const listed = outputs.objectsOf("endpointslices.discovery.k8s.io").flatMap((slice) => {
+  const listed = outputs.objectsOf(SLICES).flatMap((slice) => {
     const { namespace, labels } = fields(slice.metadata);
     const { "kubernetes.io/service-name": name, "service.kubernetes.io/headless": headless } = fields(labels);
     const target = items(slice.ports)
@@ -173,17 +181,20 @@ function byDataPlanes(
   });
   const ready = listed.filter((each) => each.ready);
   const serving = listed.filter((each) => each.serving && each.terminating);
-  const { choose, keep = choose } = MODELS[dataPlane];
+  const choices =
+    dataPlane === "cilium"
+      ? byCilium(outputs, service, { portName: text(portName), protocol: port.protocol, family })
+      : [byModel(dataPlane, listed)];
   const common = { port, families: [family] };
   return [
-    {
+    ...choices.map(({ name, destinations, kept }) => ({
       ...common,
-      detail: `${family}, ${dataPlane}`,
-      destinations: choose(listed),
-      kept: port.protocol === "UDP" ? keep(listed).map(({ address }) => address) : [],
+      detail: `${family}, ${name}`,
+      destinations,
+      kept: port.protocol === "UDP" ? kept : [],
       reserve: serving.map(({ address }) => address),
       inPanic: listed.map(({ address }) => address),
-    },
+    })),
     ...(ready.length > 0
       ? []
       : [{ ...common, detail: `${family}, only ready endpoints`, destinations: ready }]),
@@ -196,6 +207,33 @@ function byDataPlanes(
           },
         ]
       : []),
+  ];
+}
+
+/** Where a data plane sends new connections, and where it keeps UDP flows. */
+interface Choice {
+  readonly name: string;
+  readonly destinations: readonly Destination[];
+  readonly kept: readonly Destination[];
+}
+
+function byModel(name: keyof typeof MODELS, listed: readonly Backend[]): Choice {
+  const { choose, keep = choose } = MODELS[name];
+  return { name, destinations: choose(listed), kept: keep(listed) };
+}
+
+/** Adds a second choice if the order in which Cilium reads the slices matters. */
+function byCilium(outputs: Outputs, service: JsonObject, frontend: Frontend): readonly Choice[] {
+  const slices = outputs.objectsOf(SLICES);
+  const kept = frontend.protocol === "UDP" ? listCiliumUdpFlowKeepers(slices, "packet") : [];
+  const choose = (ordered: readonly JsonObject[]) =>
+    chooseAsCilium(listCiliumBackends(ordered, keyOf(service)), frontend);
+  const [forward, reversed] = [choose(slices), choose(slices.toReversed())];
+  const isSame =
+    new Set(forward.map(keyOfBackend)).symmetricDifference(new Set(reversed.map(keyOfBackend))).size === 0;
+  return [
+    { name: "cilium", destinations: forward, kept },
+    ...(isSame ? [] : [{ name: "cilium, slices in reverse order", destinations: reversed, kept }]),
   ];
 }
 
@@ -214,7 +252,7 @@ function byZtunnel(
       object === (isAttached ? `Service ${keyOf(service)}` : truth.service) &&
       new RegExp(`\\b${port}\\b`).test(message),
   );
-  return chooseAsZtunnel(service, outputs.objectsOf("endpointslices.discovery.k8s.io"), port).filter(
+  return chooseAsZtunnel(service, outputs.objectsOf(SLICES), port).filter(
     ({ address, lacksPort }) => familyOf(address) === family && !(lacksPort && isWarned),
   );
 }

@@ -26,11 +26,9 @@ function withFallback(listed: readonly Backend[]): readonly Backend[] {
   return ready.length > 0 ? ready : listed.filter(({ serving, terminating }) => serving && terminating);
 }
 
-/** How each data plane reads EndpointSlices, according to the named files of its source. */
-export const MODELS: Readonly<Record<DataPlane, Model>> = {
+/** How each data plane reads EndpointSlices, according to the named files of its source. Cilium has its own file, cilium.ts. */
+export const MODELS: Readonly<Record<Exclude<DataPlane, "cilium">, Model>> = {
   "kube-proxy": { choose: withFallback, keep: (listed) => listed.filter(({ serving }) => serving) },
-  // pkg/loadbalancer/reconciler/bpf_reconciler.go stores backends in any state, and bpf/lib/lb.h leaves a stored one only on a SYN.
-  cilium: { choose: withFallback, keep: (listed) => listed },
   // go-controller/pkg/util/util.go, GetEndpointsForService
   "ovn-kubernetes": {
     choose: (listed) => [...Map.groupBy(listed, ({ port }) => port).values()].flatMap(withFallback),

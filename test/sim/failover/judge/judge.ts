@@ -166,7 +166,10 @@ function findExcludedInPanic(each: Case): readonly Target[] {
 function findDeadFlows({ truth, client }: Case): readonly Target[] {
   return truth.exports
     .flatMap((of) => listTargets(truth, client, of))
-    .filter(({ address, outcome }) => outcome === "clusterDown" && client.kept?.includes(address));
+    .filter(({ outcome }) => outcome === "clusterDown")
+    .filter(({ address, port }) =>
+      client.kept?.some((each) => each.address === address && each.port === port),
+    );
 }
 
 /** Whether the policy wants no traffic at a target, because other clusters can carry all of it. */
