@@ -20,6 +20,10 @@ export const CHECK_CODES: ReadonlyMap<string, string> = new Map([
     "The cluster's DNS server forwards to the daemon, but its block in the Corefile is outdated",
   ],
   ["Crds", "CRDs that the daemon needs are missing or outdated"],
+  [
+    "DaemonAccess",
+    "Another cluster's health check does not reach the daemon, and a NetworkPolicy may block it",
+  ],
   ["DisruptionBudget", "The daemon's PodDisruptionBudget does not fit the number of nodes or replicas"],
   ["DnsServer", "Service causeway-dns does not answer"],
   ["Drained", "A cluster is drained, so its pods are only a last resort"],

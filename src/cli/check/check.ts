@@ -4,6 +4,7 @@ import { summarizeContext, viewContexts } from "../../problems/contexts/context-
 import type { Problem } from "../../problems/problem.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../common/command.ts";
+import { mapClusters } from "../common/context-groups.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
 import { countHealth, withSources } from "../common/equal-results.ts";
 import { parseChoices, parsePort } from "../common/flags.ts";
@@ -23,6 +24,7 @@ import { parseChoice } from "../options.ts";
 import { findVerifyFlags } from "../verify/granted-namespace.ts";
 import { checkCluster, withStatusFindings } from "./cluster-checks.ts";
 import { CommandsToCopy } from "./commands-to-copy.ts";
+import { checkDaemonAccess } from "./daemon-access.ts";
 import { type CheckFinding, findingLines, healthOfFindings, mergedFindingLines } from "./finding.ts";
 import type { DnsFix } from "./fix-dns.ts";
 import { foldCutOffs } from "./fold-cut-offs.ts";
@@ -153,7 +155,7 @@ async function checkAll(session: Session, groups: readonly Group[]): Promise<rea
       answer.catch(() => undefined),
       checkCluster(daemon, answer, groups, commands),
     ]);
-    return { commands, status, findings };
+    return { daemon, commands, status, findings };
   });
   const answered = answers.flatMap((each) =>
     each.error === undefined && each.status ? { context: each.context, status: each.status } : [],
@@ -164,14 +166,16 @@ async function checkAll(session: Session, groups: readonly Group[]): Promise<rea
     context,
     problems: [...views.get(context)!.problems],
   }));
-  return answers.map((each) => {
+  return mapClusters(answers, async (each) => {
     if (each.error !== undefined) return each;
-    const { context, commands, findings } = each;
+    const { context, daemon, commands, findings } = each;
     const status = reporters.find((reporter) => reporter.context === context);
     const compared =
       status && groups.includes("dns") ? compareOutsideAnswers(status, reporters, commands) : [];
+    const access =
+      status && groups.includes("peers") ? await checkDaemonAccess(daemon, status, reporters, commands) : [];
     const members = reporters.filter(({ self }) => self.clusterset === status?.self.clusterset);
-    const all = [...withStatusFindings(findings, status, groups, commands), ...compared];
+    const all = [...withStatusFindings(findings, status, groups, commands), ...compared, ...access];
     return {
       context,
       cluster: status?.self.cluster,
