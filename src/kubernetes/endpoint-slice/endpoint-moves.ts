@@ -19,7 +19,7 @@ import type { WorkQueue } from "../reconcile/workqueue.ts";
 export const RESERVE = { ...RESERVE_CONDITIONS, forZones: [], forNodes: [] } as const;
 
 /** Version 0.7.0 and older write no count. */
-const LEAVING = /^leaving(?:-(\d{1,9}))?$/;
+const LEAVING = /^leaving(?:-(\d{1,9})(?:-early)?)?$/;
 
 /** The count in a value of {@link MOVED_ANNOTATION}; 0 unless the slice is in step 1 of {@link EndpointMoves}. */
 export function leavingCountOf(annotation: string | undefined): number {
@@ -44,8 +44,11 @@ interface Unmoved extends Place {
  * If an endpoint is in two slices and one of them loses it, Cilium 1.18 to 1.20 drops the endpoint until the other slice changes
  * (pkg/loadbalancer/reflectors/k8s.go). So the slice that keeps the endpoint is written three times:
  * 1. with {@link MOVED_ANNOTATION} set to `leaving-<count>`, before the other slice loses the endpoint;
- * 2. with the value `left`, right after that: Cilium usually processes both changes together, and drops nothing;
- * 3. without the annotation after a second, for nodes that processed the changes separately.
+ * 2. with the value `left`, right after that;
+ * 3. without the annotation after a second, for nodes that missed the order of the changes.
+ *
+ * Cilium processes events in batches of 500 ms. If steps 1 and 2 are closer than that, the loss is in the same batch as one of them, and
+ * nothing is dropped. So step 1 gets the suffix `-early` while the loss has to wait, and is repeated without it just before the loss.
  *
  * The count is the number of endpoints that other slices have yet to lose. One of these slices can stay for a long time, for
  * example while a webhook hangs. So steps 1 and 2 are repeated whenever the count changes.
@@ -248,18 +251,22 @@ export class MovedSlices {
     this.#pauses = pauses;
   }
 
-  /** @returns the value that the annotation should have, by slice name */
+  /**
+   * @param isEarly whether the other slices cannot lose their endpoints yet
+   * @returns the value that the annotation should have, by slice name
+   */
   plan(
     service: ServiceName,
     plans: readonly SlicePlan[],
     observed: readonly EndpointSliceObject[],
     moves: EndpointMoves,
+    isEarly = false,
   ): ReadonlyMap<string, string> {
     const unannounced = this.#unannounced.get(service);
     const leaving = plans.flatMap((plan) => {
       // With the higher count, each loss since the last write of the slice leads to step 2.
       const count = Math.max(leavingCountOf(unannounced?.get(plan.name)), moves.countLeaving(plan));
-      return count === 0 ? [] : [[plan.name, `leaving-${count}`] as const];
+      return count === 0 ? [] : [[plan.name, `leaving-${count}${isEarly ? "-early" : ""}`] as const];
     });
     const annotated = observed.flatMap(({ meta }) => {
       const value = meta.annotations[MOVED_ANNOTATION];

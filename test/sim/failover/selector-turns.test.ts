@@ -5,6 +5,7 @@ import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { parseServiceName, type ServiceName } from "../../../src/model/names.ts";
 import { NO_SELECTOR_ANNOTATION, OWN_ENDPOINTS_LABEL } from "../../../src/model/well-known-labels.ts";
 import { fields, text } from "../../../src/text/json.ts";
+import { CiliumBackends } from "../../kubernetes/cilium.ts";
 import { type Json, status } from "../../kubernetes/memory-api.ts";
 import { annotationsOf, labelsOf, SLICES } from "../../kubernetes/world.ts";
 import { HTTP, makeEndpoint } from "../../resolve/builders.ts";
@@ -16,6 +17,7 @@ const TICK_MS = 100;
 /** The defaults of `--kube-api-qps` and `--kube-api-burst`. */
 const [WRITES_PER_SECOND, BURST] = [20, 30];
 const WRITE_MS = 20;
+const CILIUM_BATCH_MS = 500;
 
 class ManyServices extends LinkerdScene {
   isControllerStalled = false;
@@ -148,6 +150,35 @@ test("on Cilium, two Services a second get their selectors, and the others say w
   assert.equal(reasons.filter((reason) => /waits for its turn/.test(text(reason))).length, 6);
   await scene.run(8);
   assert.equal(scene.countHandedOver(services), 10);
+});
+
+test("on Cilium, no node lacks the local pod when a Service loses its selector, whenever its batches end", async () => {
+  await using scene = new ManyServices("cilium");
+  const [service] = scene.addServices("shop", 1) as [ServiceName];
+  await scene.begin();
+  const { clock, cluster } = scene;
+  const closed = new AbortController();
+  using _ = { [Symbol.dispose]: () => closed.abort() };
+  const nodes: CiliumBackends[] = [];
+  for (let ms = 0; ms < CILIUM_BATCH_MS; ms += WRITE_MS / 2) {
+    nodes.push(new CiliumBackends(cluster.api, clock, CILIUM_BATCH_MS, closed.signal));
+    await clock.advance(WRITE_MS / 2);
+  }
+  scene.preferLocalPods([service]);
+  await scene.run(5);
+  const derived = cluster.derivedOf(service);
+  assert.equal(labelsOf(derived)["endpointslice.kubernetes.io/skip-mirror"], "true");
+
+  // A webhook delays the removal of the selector, so that the slices are written long before it.
+  cluster.api.fault = ({ resource }) =>
+    clock.sleep(resource === "services" ? SECOND_MS : WRITE_MS).then(() => undefined);
+  cluster.setRules(service, undefined);
+  const name = text(fields(derived?.metadata).name);
+  for (let ms = 0; ms < 5 * SECOND_MS; ms += TICK_MS) {
+    await clock.advance(TICK_MS);
+    assert.equal(nodes.filter((node) => node.backendsOf(name).size === 0).length, 0, `after ${ms} ms`);
+  }
+  assert.equal(cluster.api.get(SLICES, `shop/${name}-ipv4`), undefined);
 });
 
 test("with kube-proxy alone, all Services get their selectors at once", async () => {
