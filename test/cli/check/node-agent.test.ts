@@ -58,7 +58,6 @@ test("check names the nodes on which the agent fails or has an old kernel", asyn
 
 test("check warns of a data plane that bypasses the agent", async () => {
   for (const [dataPlane, name, sign] of [
-    ["cilium", "Cilium"],
     ["ovn-kubernetes", "OVN"],
     ["kube-proxy", "Calico", "/crd.projectcalico.org/v1/felixconfigurations"],
     ["kube-proxy", "Calico", "/projectcalico.org/v3/felixconfigurations"],
@@ -70,6 +69,24 @@ test("check warns of a data plane that bypasses the agent", async () => {
     cluster.answer("/daemonsets/causeway-node-agent", READY);
     if (sign) cluster.answer(sign, { spec: { bpfEnabled: true } });
     await check(1, new RegExp(`no effect of the node agent: ${name}.*\n +repair: .* --node-agent off`));
+  }
+});
+
+test("check advises against the agent on Cilium only with BPF host routing", async () => {
+  const replacing = { "kube-proxy-replacement": "true", "enable-ipv6": "false" };
+  const masquerading = { ...replacing, "enable-bpf-masquerade": "true" };
+  for (const [data, isBypassed] of [
+    [replacing, false],
+    [masquerading, true],
+    [{ ...replacing, "enable-ipv4-masquerade": "false" }, true],
+    [{ ...masquerading, "enable-host-legacy-routing": "true" }, false],
+    [{ ...masquerading, "kube-proxy-replacement": "false" }, false],
+  ] as const) {
+    await using cluster = await clusterWith("cilium");
+    cluster.answer("/configmaps/causeway", SETTINGS);
+    cluster.answer("/daemonsets/causeway-node-agent", READY);
+    cluster.answer("kube-system/configmaps/cilium-config", { data });
+    await (isBypassed ? check(1, /no effect of the node agent: Cilium with BPF host routing/) : check(0));
   }
 });
 

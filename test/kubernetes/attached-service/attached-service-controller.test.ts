@@ -8,6 +8,7 @@ import type { ServiceRecord } from "../../../src/model/record.ts";
 import type { JsonObject } from "../../../src/text/json.ts";
 import { fields, items, text } from "../../../src/text/json.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
+import { chooseAsCilium, healthStatusOfCilium, listCiliumBackends } from "../../sim/failover/judge/cilium.ts";
 import { type Json, status } from "../memory-api.ts";
 import {
   CRDS,
@@ -666,6 +667,30 @@ for (const [balancer, annotations, spec, problem] of [
     assert.deepEqual([problemsOf(world), backendsOf(world).reserve], [[], [IN_WEST, IN_NORTH]]);
   });
 }
+
+test("the warning of externalTrafficPolicy: Local says that Cilium sends outside clients to other clusters", async () => {
+  await using world = await attached({ spec: { type: "LoadBalancer", externalTrafficPolicy: "Local" } });
+  assert.match(problemsOf(world).join(), /clients outside the cluster do not fail over/);
+  world.api.put(CRDS, { metadata: { name: "ciliumnodes.cilium.io" } });
+  world.api.put(SLICES, selectedPods("cart", []));
+  await world.settle();
+  const backends = listCiliumBackends(
+    world.api.keys(SLICES).map((key) => world.api.get(SLICES, key)!),
+    CART,
+  );
+  const used = chooseAsCilium(backends, {
+    portName: "http",
+    protocol: "TCP",
+    family: "IPv4",
+    localTo: "east-1",
+  });
+  assert.deepEqual(used.map(({ address }) => address).sort(), [IN_WEST, IN_NORTH]);
+  assert.equal(healthStatusOfCilium(backends, "east-1"), 200);
+  assert.match(
+    problemsOf(world).join(),
+    /fail over only if Cilium replaces kube-proxy.* health check without local pods/,
+  );
+});
 
 test("a Service with GKE's groups keeps added endpoints for as long as they have its traffic", async () => {
   await using world = await attached();
