@@ -3,10 +3,10 @@ import { AddressRanges, familyOfRange, isAddressRange } from "../../model/networ
 import { fields, items, type JsonObject, text } from "../../text/json.ts";
 import type { Informer } from "../informer/informer.ts";
 import type { Informers } from "../informer/informers.ts";
-import { ownerOf } from "../informer/slice-owner.ts";
 import { decodeMeta } from "../objects/decode-metadata.ts";
 import { CILIUM_NODES, IP_POOLS, type KindRef, resourceName } from "../objects/resources.ts";
 import type { ObjectMeta } from "../objects/types.ts";
+import type { ReplicaPods } from "./replica-pods.ts";
 
 interface RangesObject {
   readonly meta: ObjectMeta;
@@ -27,23 +27,20 @@ export class PluginRanges {
   /** Called with the ranges that were added or removed. */
   onChange: (changed: readonly string[]) => void = () => {};
   readonly #informers: Informers;
-  readonly #replicaService: string;
+  readonly #replicas: ReplicaPods;
   readonly #started = new Map<KindRef, Informer<RangesObject>>();
   readonly #ranges = new AddressRanges([]);
   #areUsed = false;
 
-  constructor(informers: Informers, replicaService = "") {
+  constructor(informers: Informers, replicas: ReplicaPods) {
     this.#informers = informers;
-    this.#replicaService = replicaService;
+    this.#replicas = replicas;
     // A kind is read only if it has a CRD. Calico's own API server can serve the same kind, and the daemon must start without it.
     informers.crds.onChange((name) => {
       const kind = [CILIUM_NODES, ...IP_POOLS].find((each) => resourceName(each) === name);
       if (kind !== undefined) this.#started.getOrInsertComputed(kind, () => this.#start(kind));
     });
-    informers.slices.onChange((_key, next, previous) => {
-      const owner = ownerOf((next ?? previous)!);
-      if (owner?.kind === "service" && owner.key === replicaService) this.#updateUse();
-    });
+    replicas.onChange = () => this.#updateUse();
   }
 
   get areUsed(): boolean {
@@ -87,7 +84,7 @@ export class PluginRanges {
   }
 
   #updateUse(): void {
-    const slices = this.#informers.sliceIndex.ofService(this.#replicaService);
+    const { slices } = this.#replicas;
     const areInside = slices.flatMap(({ endpoints }) => endpoints.map((each) => this.#isInside(each)));
     const areUsed = areInside.includes(true) && !areInside.includes(false);
     if (areUsed === this.#areUsed) return;

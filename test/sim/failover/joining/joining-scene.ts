@@ -6,7 +6,7 @@ import type { ServiceRecord } from "../../../../src/model/record.ts";
 import type { Problem } from "../../../../src/problems/problem.ts";
 import type { JsonObject } from "../../../../src/text/json.ts";
 import { CHECK_PORT, Network } from "../../../health/network.ts";
-import { CRDS, memberView, SLICES } from "../../../kubernetes/world.ts";
+import { CRDS, memberView } from "../../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState } from "../../../resolve/builders.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { seededRandom } from "../../world/random.ts";
@@ -14,6 +14,7 @@ import { loadVersion } from "../against/version.ts";
 import { FailoverCluster } from "../cluster.ts";
 import type { SimulatedDaemon } from "../daemon.ts";
 import { type Log, logOf, memberRecord } from "../gossip.ts";
+import { hostsPublishedWithEmptySlice, putReplicaSlice } from "./replica-slice.ts";
 
 export const OTHER_APPLICATION = "another application";
 export const NOTHING = "nothing";
@@ -36,6 +37,8 @@ export interface JoiningPeer {
   /** The pods of blog/web, which admit the daemon in any case. */
   blogPods?: readonly string[];
   isCheckOff?: boolean;
+  /** The addresses that it publishes for checks. Default: that of its daemon. */
+  publishedHosts?: readonly string[] | undefined;
   /** A sidecar accepts connections at every port of its daemon. */
   hasSidecar?: boolean;
   verdict?: PeerState | undefined;
@@ -130,13 +133,13 @@ export class JoiningScene implements AsyncDisposable {
   }
 
   listReplicas(addresses: readonly string[]): void {
-    const labels = { "kubernetes.io/service-name": "causeway-replicas" };
-    this.cluster.api.put(SLICES, {
-      metadata: { namespace: "causeway-system", name: "causeway-replicas", labels },
-      addressType: "IPv4",
-      ports: [{ name: "gossip", protocol: "TCP", port: 7300 }],
-      endpoints: addresses.map((address, at) => ({ addresses: [address], nodeName: `n${at}` })),
-    });
+    putReplicaSlice(this.cluster.api, addresses);
+  }
+
+  /** Empties the EndpointSlice that lists the daemon of a peer, which keeps running. */
+  async unlistDaemonOf(id: ClusterId): Promise<void> {
+    const peer = this.peers.get(id)!;
+    peer.publishedHosts = await hostsPublishedWithEmptySlice(peer.daemon);
   }
 
   /** Exports shop/cart from east with these pods. */
@@ -229,14 +232,15 @@ export class JoiningScene implements AsyncDisposable {
 
   #logOf(id: ClusterId, peer: JoiningPeer): Log {
     const { daemon, pods, blogPods = [], isCheckOff, network = "", balancer } = peer;
-    return this.#logs.getOrInsertComputed(JSON.stringify([id, pods, blogPods, isCheckOff]), () => {
+    const hosts = isCheckOff ? [] : (peer.publishedHosts ?? [daemon]);
+    return this.#logs.getOrInsertComputed(JSON.stringify([id, pods, blogPods, hosts]), () => {
       const endpointsOf = (addresses: readonly string[]) =>
         addresses.map((address, at) => makeEndpoint(address, { node: `${id}${at}`, ports: [POD_PORT] }));
       const addresses = balancer === undefined ? [] : [{ address: balancer, family: "IPv4" } as const];
       const external = { externalAddresses: { kind: "LoadBalancer", addresses, ports: [POD_PORT] } } as const;
-      const checkAddresses = isCheckOff ? {} : { checkAddresses: [`${daemon}:${CHECK_PORT}`] };
+      const checkAddresses = hosts.map((host) => `${host}:${CHECK_PORT}`);
       const record = { ...(balancer && external), ...peer.record };
-      return logOf(memberRecord(id, { network, ...checkAddresses }), [
+      return logOf(memberRecord(id, { network, ...(hosts.length > 0 && { checkAddresses }) }), [
         ...(pods.length > 0 ? [makeState(id, record, endpointsOf(pods))] : []),
         ...(blogPods.length > 0 ? [makeState(id, { service: BLOG }, endpointsOf(blogPods))] : []),
       ]);

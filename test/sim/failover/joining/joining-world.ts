@@ -20,7 +20,8 @@ let lastRelease: Promise<Version> | undefined;
 
 /**
  * Peers join from Git, with and without routes, inside and outside the pod ranges of east, and some are hidden from its daemon. Routes are
- * added and policies removed, between rollouts, restarts and changes of the leader. Some seeds begin with the last release, and upgrade.
+ * added and policies removed, between rollouts, restarts, changes of the leader, and times in which no EndpointSlice lists a daemon. Some
+ * seeds begin with the last release, and upgrade.
  */
 export class JoiningWorld implements AsyncDisposable {
   readonly steps: string[] = [];
@@ -54,6 +55,8 @@ export class JoiningWorld implements AsyncDisposable {
       () => this.#rollOut(),
       () => this.#restartPeer(),
       () => this.#scaleOwnPods(),
+      () => this.#unlistPeer(),
+      () => this.#unlistReplicas(),
       () => this.#restart(),
       () => this.#changeLeader(),
       () => this.#changeLeader(),
@@ -149,7 +152,20 @@ export class JoiningWorld implements AsyncDisposable {
     peer.verdict = "restarting";
     await this.#play(`the daemon of ${id} restarts`, between(this.#random, 2, 15));
     peer.verdict = undefined;
+    peer.publishedHosts = undefined;
     return `the daemon of ${id} is back`;
+  }
+
+  async #unlistPeer(): Promise<string> {
+    const [id] = this.#pickPeer();
+    await this.#scene.unlistDaemonOf(id);
+    return `no slice lists the daemon of ${id}`;
+  }
+
+  /** This lasts until the next replica starts. */
+  #unlistReplicas(): string {
+    this.#scene.listReplicas([]);
+    return "no slice lists the replicas of east";
   }
 
   #scaleOwnPods(): string {
@@ -160,6 +176,7 @@ export class JoiningWorld implements AsyncDisposable {
 
   async #restart(): Promise<string> {
     const delayMs = pick(this.#random, [0, 1_000, 8_000]);
+    this.#scene.listReplicas(CALICO.replicas);
     await this.#scene.restart(delayMs);
     this.judge.leaderChanged(delayMs);
     return `east restarts, and has contact after ${delayMs} ms`;
@@ -167,6 +184,7 @@ export class JoiningWorld implements AsyncDisposable {
 
   async #changeLeader(): Promise<string> {
     if (!this.#scene.hasFollower) {
+      this.#scene.listReplicas(CALICO.replicas);
       await this.#scene.startFollower();
       return "a follower starts";
     }

@@ -70,6 +70,13 @@ test("a new peer without a route stays out across rollouts, restarts and a chang
   await assertReached(scene, ONLY_EAST);
 });
 
+test("a new peer without a route stays out after its slice of replicas becomes empty", async () => {
+  await using scene = await joinWest(NO_ROUTE);
+  await scene.run(DETECTION_SECONDS);
+  await scene.unlistDaemonOf(WEST);
+  await assertReached(scene, ONLY_EAST);
+});
+
 test("a peer that exports its first service after a restart of this daemon is still new", async () => {
   await using scene = await joinWest({ ...NO_ROUTE, pods: [] });
   await scene.run(15);

@@ -80,6 +80,22 @@ for (const [name, [local, west]] of Object.entries(OVERLAPS))
     assert.doesNotMatch(messageOf(scene, "PathNotVerified"), /set podRanges/);
   });
 
+const EMPTY_SLICES: Readonly<Record<string, (scene: JoiningScene) => void | Promise<void>>> = {
+  "this cluster's": (scene) => scene.listReplicas([]),
+  "the peer's": (scene) => scene.unlistDaemonOf(WEST),
+};
+
+for (const [whose, emptySlice] of Object.entries(EMPTY_SLICES))
+  test(`no client reaches another application after ${whose} slice of replicas becomes empty`, async () => {
+    await using scene = await startWith(CALICO, SAME_CALICO);
+    await scene.run(5);
+    await emptySlice(scene);
+    await scene.run(15, () => assertNoOtherApplication(scene));
+    assert.notEqual(messageOf(scene, "PodRangesOverlap"), "");
+    scene.peers.get(WEST)!.verdict = "unreachable";
+    await scene.run(15, () => assertNoOtherApplication(scene));
+  });
+
 test("the ranges of Cilium follow its nodes", async () => {
   await using scene = await startWith(CILIUM, { ...SAME_CILIUM, pods: ["10.0.1.17", "10.0.3.17"] });
   await scene.run(5);
