@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OLDEST_SUPPORTED } from "../../../src/model/supported-versions.ts";
 import { facts } from "../../http/facts.ts";
+import { causeway } from "../../support/run-command.ts";
 import { twoClusters } from "../failed-reads/two-clusters.ts";
 import { NEW_CA, OLD_CA } from "../install/authorities.ts";
 import { expectCommand } from "./expect-command.ts";
@@ -36,13 +37,16 @@ for (const command of [
     assert.deepEqual(writesTo(cluster), []);
   });
 
-test("join refuses a daemon before the last release, and writes no member", async (t) => {
+test("join refuses a daemon before the last release, says so once, and writes no member", async (t) => {
   const cluster = await twoClusters(t, ({ self }) => ({ self: { ...self, version: "0.13.0" } }));
   for (const [name, { pem }] of Object.entries({ east: OLD_CA, west: NEW_CA }))
     cluster.answer(new RegExp(`^${name} .*members `), {
       items: [{ metadata: { name }, status: { trustBundle: pem, addresses: [`${name}.example:7300`] } }],
     });
-  await expectCommand("join --contexts=east,west", 1, REFUSAL);
+  const { code, stdout, stderr } = await causeway("join", "--contexts=east,west");
+  const lines = `${stdout}${stderr}`.split("\n").filter((line) => REFUSAL.test(line));
+  assert.deepEqual([code, lines.length], [1, 1], stdout + stderr);
+  assert.match(lines[0]!, /\beast: /);
   assert.deepEqual(writesTo(cluster), []);
 });
 
