@@ -87,6 +87,30 @@ test("/status?service lists only these services and their problems, and still co
   );
 });
 
+test("/status?namespace lists only the services of this namespace and their problems", async () => {
+  const imports = ["bank/a", "shop/b"].map((service) => ({
+    imported: imported(service),
+    refusal: "refused",
+  }));
+  await using server = await serveSources({ status: () => facts({ imports }) });
+  const status = (await (await fetch(`${server.url}status?namespace=shop`)).json()) as StatusDocument;
+  assert.deepEqual(
+    [...status.imports, ...status.problems].flatMap(({ service }) => service ?? []),
+    ["shop/b", "shop/b"],
+  );
+});
+
+test("/status refuses a wrong namespace, and an unknown part of the summary", async () => {
+  await using server = await serveSources();
+  for (const [query, message] of [
+    ["namespace=shop/b", "namespace must be the name of a namespace\n"],
+    ["summary=true", "summary must be groups, exports, or empty\n"],
+  ]) {
+    const response = await fetch(`${server.url}status?${query}`);
+    assert.deepEqual([response.status, await response.text()], [400, message]);
+  }
+});
+
 test("/status logs an error in the middle of its response, and leaves the response incomplete", async () => {
   const failures: string[] = [];
   const objectsOf = () => {

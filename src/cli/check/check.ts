@@ -1,6 +1,6 @@
-import type { StatusDocument } from "../../http/status/status-text.ts";
+import type { SummarizedStatus } from "../../http/status/status-summary.ts";
 import { GROUPS, type Group } from "../../model/problems.ts";
-import { summarizeContext, viewContexts } from "../../problems/contexts/context-views.ts";
+import { viewContexts } from "../../problems/contexts/context-views.ts";
 import type { Problem } from "../../problems/problem.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../common/command.ts";
@@ -9,6 +9,7 @@ import type { DaemonClient } from "../common/daemon-client.ts";
 import { countHealth, withSources } from "../common/equal-results.ts";
 import { parseChoices, parsePort } from "../common/flags.ts";
 import { type Health, worstOf } from "../common/health.ts";
+import { mayDisagree, readMissingGroups, toContextSummary } from "../common/import-groups.ts";
 import { findPrimaryLines } from "../common/primary-lines.ts";
 import type { Line } from "../common/printer.ts";
 import { withReplicaProblems } from "../common/replica-problems.ts";
@@ -30,7 +31,7 @@ import type { DnsFix } from "./fix-dns.ts";
 import { foldCutOffs } from "./fold-cut-offs.ts";
 import { checkFromPod } from "./in-cluster.ts";
 import { findKnownClusters, type KnownClusters } from "./known-clusters.ts";
-import { compareOutsideAnswers } from "./outside-answers.ts";
+import { compareOutsideAnswers, haveOtherOutsideAnswers } from "./outside-answers.ts";
 import { readOwners } from "./owners.ts";
 
 const HELP = `Checks an installation. Each finding ends with the command that repairs it, or else with the one that shows its cause.
@@ -132,8 +133,9 @@ function allLines(answers: readonly Answer<Report>[], health: Health, isWide: bo
 
 /** Checks each cluster, and then compares the clusters with each other. */
 async function checkAll(session: Session, groups: readonly Group[]): Promise<readonly Answer<Report>[]> {
-  const requests = new Map<DaemonClient, Promise<StatusDocument>>();
-  const readStatus = (daemon: DaemonClient) => requests.getOrInsertComputed(daemon, () => daemon.status());
+  const requests = new Map<DaemonClient, Promise<SummarizedStatus>>();
+  const readStatus = (daemon: DaemonClient) =>
+    requests.getOrInsertComputed(daemon, () => daemon.summary("exports"));
   const { known, unanswered } = groups.includes("peers")
     ? await findKnownClusters(session, readStatus)
     : { known: new Map<string, KnownClusters>(), unanswered: [] };
@@ -157,17 +159,21 @@ async function checkAll(session: Session, groups: readonly Group[]): Promise<rea
     ]);
     return { daemon, commands, status, findings };
   });
-  const answered = answers.flatMap((each) =>
-    each.error === undefined && each.status ? { context: each.context, status: each.status } : [],
+  const first = answers.flatMap((each) =>
+    each.error === undefined && each.status ? { ...each.status, context: each.context } : [],
   );
-  const views = viewContexts(answered.map(({ context, status }) => summarizeContext(context, status)));
-  const reporters = answered.map(({ context, status }) => ({
-    ...status,
-    context,
-    problems: [...views.get(context)!.problems],
-  }));
+  const differ = mayDisagree(first) || (groups.includes("dns") && haveOtherOutsideAnswers(first));
+  const second = await readMissingGroups(session, differ ? first : []);
+  const answered = first.flatMap((status) => {
+    const answer = second.get(status.context);
+    return answer?.error === undefined ? { ...status, ...answer } : [];
+  });
+  const views = viewContexts(answered.map(toContextSummary));
+  const reporters = answered.map((each) => ({ ...each, problems: [...views.get(each.context)!.problems] }));
   return mapClusters(answers, async (each) => {
     if (each.error !== undefined) return each;
+    const later = second.get(each.context);
+    if (later?.error !== undefined) return later;
     const { context, daemon, commands, findings } = each;
     const status = reporters.find((reporter) => reporter.context === context);
     const compared =

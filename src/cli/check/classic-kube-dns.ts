@@ -21,14 +21,13 @@ export const DNSMASQ_FINDING: CheckFinding = {
 export async function checkClassicKubeDns(
   api: ObjectApi,
   resolver: string | undefined,
-  attached: readonly AttachmentReport[],
+  readAttached: () => Promise<readonly AttachmentReport[]>,
 ): Promise<readonly CheckFinding[]> {
-  // A headless Service is attached only with a mode.
-  const candidates = attached.filter(({ mode }) => mode !== undefined);
-  if (candidates.length === 0) return [];
   const { server, unknownResolver } = await findClusterDns(api, resolver);
   // With Cloud DNS, GKE still runs kube-dns, but pods query another server.
   if (server.kind !== "kube-dns" || !server.hasDnsmasq || unknownResolver !== undefined) return [];
+  // A headless Service is attached only with a mode.
+  const candidates = (await readAttached()).filter(({ mode }) => mode !== undefined);
   const headless: ServiceName[] = [];
   for (const { service, mode } of candidates)
     if (mode === "all-pods" || (await isHeadless(api, service))) headless.push(service);

@@ -49,14 +49,22 @@ export async function checkClusterDns(
   const { reverseRanges } = await readDnsSettings(api, namespace);
   const forwarding = forwardingOf(status);
   const hint = mayPolicyBlockDns(forwarding) ? await readPolicyHint(daemon) : undefined;
-  const imported = status?.imports.map(({ service }) => service);
+  // Only unusual settings need the services that the short form leaves out.
+  const readWhole = async () => (status?.summary ? await daemon.status() : status);
+  const imported = plan.overrides.every(isWholeZone)
+    ? []
+    : (await readWhole())?.imports.map(({ service }) => service);
+  const hasModes = status?.summary
+    ? status.summary.counts.attachedWithMode > 0
+    : status?.attached?.some(({ mode }) => mode !== undefined);
+  const readAttached = async () => (await readWhole())?.attached ?? [];
   return [
     judgeClusterDns(plan, forwarding, address, commands, hint),
     ...plan.overrides.map((override) => judgeOverride(override, imported)),
     ...outdatedFindings(plan, commands),
     ...(plan.isDnsmasqUncached ? [DNSMASQ_FINDING] : []),
-    ...checkReverseRanges(reverseRanges, status?.attached ?? []),
-    ...(await checkClassicKubeDns(api, viewOf(status).resolver, status?.attached ?? [])),
+    ...(hasModes && reverseRanges.length > 0 ? checkReverseRanges(await readAttached()) : []),
+    ...(hasModes ? await checkClassicKubeDns(api, viewOf(status).resolver, readAttached) : []),
   ];
 }
 

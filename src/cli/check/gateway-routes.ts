@@ -1,6 +1,6 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { readReached } from "../../kubernetes/objects/reached-endpoints.ts";
-import { nameOf, namespaceOf } from "../../model/names.ts";
+import { isServiceName, nameOf, namespaceOf } from "../../model/names.ts";
 import {
   ATTACH_ANNOTATION,
   SERVICE_NAME_LABEL,
@@ -8,6 +8,7 @@ import {
 } from "../../model/well-known-labels.ts";
 import type { ObjectApi } from "../../setup/object-api.ts";
 import { toPrintable } from "../../text/printable.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import type { CheckFinding } from "./finding.ts";
 import { type Backend, findFailure, type Route, readRoute } from "./route-backends.ts";
@@ -19,11 +20,15 @@ const MAX_MESSAGE_LENGTH = 300;
 
 /** Finds the Gateway API routes whose backends do not follow a failover, or do not work at all. */
 export async function checkGatewayRoutes(
-  api: ObjectApi,
-  imports: readonly Import[],
+  daemon: DaemonClient,
   commands: CommandsToCopy,
 ): Promise<readonly CheckFinding[]> {
-  if (imports.length === 0) return [];
+  const { api } = daemon.kubectl;
+  const routes = await listRoutes(api);
+  const imports = await readImports(
+    daemon,
+    routes.flatMap(({ backends }) => backends),
+  );
   const importsByBackend = new Map<string, Import>();
   for (const each of imports) {
     importsByBackend.set(`ServiceImport ${each.service}`, each);
@@ -32,7 +37,7 @@ export async function checkGatewayRoutes(
   }
   const readiness = new Map<Import, Promise<boolean>>();
   const findings: CheckFinding[] = [];
-  for (const route of await listRoutes(api))
+  for (const route of routes)
     for (const backend of route.backends) {
       const imported = importsByBackend.get(`${backend.kind} ${backend.namespace}/${backend.name}`);
       if (imported === undefined) continue;
@@ -41,6 +46,16 @@ export async function checkGatewayRoutes(
       if (result !== undefined) findings.push(findingOf(route, imported, result, commands));
     }
   return findings;
+}
+
+/** Reads at least the imports behind these backends. The name of a derived Service is a hash, so it needs all imports. */
+async function readImports(daemon: DaemonClient, backends: readonly Backend[]): Promise<readonly Import[]> {
+  const mayBeDerived = backends.some(({ kind, name }) => kind === "Service" && name.startsWith("derived-"));
+  const names = backends.flatMap(({ kind, namespace, name }) =>
+    kind === "ServiceImport" ? `${namespace}/${name}` : [],
+  );
+  const named = mayBeDerived ? undefined : await daemon.statusesOf([...new Set(names)].filter(isServiceName));
+  return (named ?? [await daemon.status()]).flatMap(({ imports }) => imports);
 }
 
 /** Lists the routes of all kinds. If HTTPRoute is not served, Gateway API is not installed, so the other kinds are not requested. */

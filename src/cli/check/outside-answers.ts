@@ -1,4 +1,4 @@
-import type { StatusDocument } from "../../http/status/status-text.ts";
+import { listOutlines, type SummarizedStatus } from "../../http/status/status-summary.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type CheckFinding, passed } from "./finding.ts";
 
@@ -9,23 +9,40 @@ type Commands = Pick<CommandsToCopy, "operate" | "inDaemonNamespace">;
  * a server freely, so clients see every difference.
  */
 export function compareOutsideAnswers(
-  own: StatusDocument,
-  others: readonly StatusDocument[],
+  own: SummarizedStatus,
+  others: readonly SummarizedStatus[],
   commands: Commands,
 ): readonly CheckFinding[] {
-  const zone = own.outside?.zone;
-  const peers = others.filter(
-    ({ self, outside }) => self.cluster !== own.self.cluster && outside?.synced && outside.zone === zone,
-  );
-  if (!own.outside?.synced || peers.length === 0) return [];
+  const peers = listComparable(own, others);
+  if (peers.length === 0) return [];
   const found = peers.flatMap((peer) => [...compare(own, peer, commands)]);
   const names = peers.map(({ self }) => self.cluster).join(", ");
   return found.length > 0
     ? found
-    : [passed("dns", "OutsideAnswers", `the answers for ${zone} agree with those of ${names}`)];
+    : [passed("dns", "OutsideAnswers", `the answers for ${own.outside?.zone} agree with those of ${names}`)];
 }
 
-function* compare(own: StatusDocument, peer: StatusDocument, commands: Commands): Iterable<CheckFinding> {
+/** Whether {@link compareOutsideAnswers} needs the groups of the summaries. */
+export function haveOtherOutsideAnswers(all: readonly SummarizedStatus[]): boolean {
+  return all.some((own) => listComparable(own, all).some((peer) => !haveSameAnswers(own, peer)));
+}
+
+function listComparable(
+  own: SummarizedStatus,
+  others: readonly SummarizedStatus[],
+): readonly SummarizedStatus[] {
+  if (!own.outside?.synced) return [];
+  const { zone } = own.outside;
+  return others.filter(
+    ({ self, outside }) => self.cluster !== own.self.cluster && outside?.synced && outside.zone === zone,
+  );
+}
+
+function haveSameAnswers(own: SummarizedStatus, peer: SummarizedStatus): boolean {
+  return own.summary.digests.outsideClusters === peer.summary.digests.outsideClusters;
+}
+
+function* compare(own: SummarizedStatus, peer: SummarizedStatus, commands: Commands): Iterable<CheckFinding> {
   const finding = { group: "dns", code: "OutsideAnswersDiffer" } as const;
   const { cluster } = peer.self;
   const [here, there] = [own, peer].map(({ outside }) => outside?.nameServers.toSorted().join(", "));
@@ -38,6 +55,7 @@ function* compare(own: StatusDocument, peer: StatusDocument, commands: Commands)
       next: commands.inDaemonNamespace("get", "configmap", "causeway", "-o", "yaml"),
     };
   }
+  if (haveSameAnswers(own, peer)) return;
   const answers = answersOf(own);
   for (const [service, theirs] of answersOf(peer)) {
     const ours = answers.get(service);
@@ -61,14 +79,10 @@ function* compare(own: StatusDocument, peer: StatusDocument, commands: Commands)
 }
 
 /** The clusters to which each name resolves. Addresses are not compared, because weights select other pods in each cluster. */
-function answersOf({ imports }: StatusDocument): ReadonlyMap<string, string> {
+function answersOf({ summary }: SummarizedStatus): ReadonlyMap<string, string> {
   return new Map(
-    imports.flatMap(({ service, outside }) => {
-      if (!outside?.exists) return [];
-      const used = outside.clusters
-        .filter(({ addresses }) => addresses.length > 0)
-        .map(({ cluster }) => cluster);
-      return [[service, used.sort().join(" and ") || "no address"] as const];
-    }),
+    listOutlines(summary).flatMap(({ service, outsideClusters }) =>
+      outsideClusters ? [[service, outsideClusters.join(" and ") || "no address"] as const] : [],
+    ),
   );
 }

@@ -3,12 +3,9 @@ import { listText } from "../../text/printable.ts";
 import type { CheckFinding } from "./finding.ts";
 
 /** In a forwarded range, a remote pod has only its reverse name in `clusterset.local`, which its peers do not expect. */
-export function checkReverseRanges(
-  reverseRanges: readonly string[],
-  attached: readonly AttachmentReport[],
-): readonly CheckFinding[] {
+export function checkReverseRanges(attached: readonly AttachmentReport[]): readonly CheckFinding[] {
   const services = attached.flatMap(({ service, mode }) => (mode === "all-pods" ? service : []));
-  if (reverseRanges.length === 0 || services.length === 0) return [];
+  if (services.length === 0) return [];
   return [
     {
       group: "dns",

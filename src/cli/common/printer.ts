@@ -43,7 +43,7 @@ export class Printer {
     return this.#format === "json";
   }
 
-  get #isText(): boolean {
+  get isText(): boolean {
     return this.#format === "table" || this.#format === "wide";
   }
 
@@ -57,7 +57,7 @@ export class Printer {
       ...document,
       ...this.#listAllContexts(document),
     };
-    if (this.#isText) writeLines("log", toLines());
+    if (this.isText) writeLines("log", toLines());
     else terminal.log(this.isJson ? toJson(versioned) : await toYaml(versioned));
   }
 
@@ -76,7 +76,7 @@ export class Printer {
 
   /** Prints lines while a command works. With JSON and YAML they go to standard error. */
   progress(...lines: readonly Line[]): void {
-    writeLines(this.#isText && !this.#isReserved ? "log" : "error", lines);
+    writeLines(this.isText && !this.#isReserved ? "log" : "error", lines);
   }
 
   /** Sends all later progress to standard error, because standard output is for {@link objects}. */

@@ -21,7 +21,9 @@ interface ClusterSummary {
   >[];
   readonly daemon: { readonly version: string; readonly leader: string | undefined };
   readonly peers: readonly PeerSummary[];
-  readonly services: Pick<StatusReport, "exported" | "imported" | "moved" | "leavingRegion" | "promotable">;
+  readonly services: Pick<StatusReport, "exported" | "imported" | "moved" | "promotable">;
+  /** The digest of these services. */
+  readonly leavingRegion: string;
   /** The lines that `status` prints about drains, failbacks, load and the data plane. */
   readonly notes: readonly string[];
   /** The tables of `--services`. */
@@ -39,7 +41,7 @@ export function summarizeForWatch(
   if (report.error !== undefined) return "noAnswer";
   // A NamespaceReport contains no ages, so the whole report can be compared.
   if ("source" in report) return report;
-  const { exported, imported, moved, leavingRegion, promotable } = report;
+  const { exported, imported, moved, promotable, summary } = report;
   return {
     problems: report.problems.map(({ severity, code, object, message, effect, clusters, nodes }) => ({
       severity,
@@ -52,7 +54,8 @@ export function summarizeForWatch(
     })),
     daemon: { version: report.self.version, leader: report.self.replica.sequencer },
     peers: report.peers.map(summarizePeer),
-    services: { exported, imported, moved, leavingRegion, promotable },
+    services: { exported, imported, moved, promotable },
+    leavingRegion: summary.digests.leavingRegion,
     notes: listNotes(report).map(({ text }) => text),
     tables: [...exportRows(report), ...importRows(report), ...attachedRows(report)],
   };

@@ -58,7 +58,7 @@ export async function findPodsWithoutApi(
 
 /** A replica that is starting does not answer yet. The callers report it as not ready. */
 async function readDaemonError(daemon: DaemonClient, replica: Replica): Promise<string | undefined> {
-  const status = await daemon.status(replica).catch(() => undefined);
+  const status = await daemon.members(replica).catch(() => undefined);
   return status?.problems.some(({ code }) => code === "ApiUnavailable") ? status.api.lastError : undefined;
 }
 

@@ -79,7 +79,7 @@ async function awaitPaths(
   const firstMs = new Map<string | undefined, number>();
   const read = async (): Promise<readonly JudgedPath[]> => {
     const reads = (running.length > 0 ? running : [undefined]).map(async (replica): Promise<ReplicaView> => {
-      const { self, peers } = await daemon.status(replica);
+      const { self, peers } = await daemon.members(replica);
       return {
         node: replica?.node,
         peers,

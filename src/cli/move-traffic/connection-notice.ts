@@ -1,13 +1,15 @@
 /** The notices of `whatif` and `status` about clients that may still be connected to a cluster that their traffic has left. */
 
-import { DAY_MS } from "../../history/entry.ts";
+import { DAY_MS, type Entry } from "../../history/entry.ts";
 import type { HistoryQuery } from "../../history/report.ts";
+import type { StatusDocument } from "../../http/status/status-text.ts";
 import { DaemonError } from "../../model/errors.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { namesText } from "../../problems/incident-text.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { durationText } from "../../runtime/format-time.ts";
 import { listText } from "../../text/printable.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
 import type { Session } from "../common/session.ts";
 import {
   type ContextHistory,
@@ -16,7 +18,7 @@ import {
   readOptionalHistories,
 } from "../inspect/history-lines.ts";
 import type { Peer } from "../inspect/status-report.ts";
-import { clustersLeftBy, findLeft } from "./left-services.ts";
+import { clustersLeftBy, findLeft, keepLatest } from "./left-services.ts";
 import { oldPodsOf, readServerPods } from "./server-pods.ts";
 
 const MAX_NAMES = 5;
@@ -191,8 +193,31 @@ async function readLeft(
     clustersLeftBy(entry).some((cluster) => clusters.includes(cluster)),
   );
   const [namespace, ...others] = new Set(moves.map((entry) => scope ?? entry.namespace));
-  const status = await daemon.detailedStatus(others.length === 0 ? namespace : undefined);
-  return clusters.map((cluster) => ({ observer, cluster, times: findLeft(history, status, cluster) }));
+  const statuses = (await readNamedServices(daemon, moves)) ?? [
+    await daemon.detailedStatus(others.length === 0 ? namespace : undefined),
+  ];
+  return clusters.map((cluster) => {
+    const times = new Map<ServiceName, number>();
+    for (const status of statuses)
+      for (const [service, atMs] of findLeft(history, status, cluster)) keepLatest(times, service, atMs);
+    return { observer, cluster, times };
+  });
+}
+
+/** @returns undefined if the moves have too many services, or do not name all of them */
+async function readNamedServices(
+  daemon: DaemonClient,
+  moves: readonly Entry[],
+): Promise<readonly StatusDocument[] | undefined> {
+  if (moves.some(({ count, services }) => count > services.length)) return undefined;
+  const names = new Set(moves.flatMap(({ services }) => services));
+  const statuses = await daemon.statusesOf([...names], true);
+  if (statuses === undefined) return undefined;
+  // A Service can be attached to an import with another name. `findLeft` needs both in one status.
+  const attached = statuses.flatMap((status) => status.attached);
+  const missing = new Set(attached.flatMap((each) => each.import ?? [])).difference(names);
+  const ofImports = await daemon.statusesOf([...missing], true);
+  return ofImports && [...statuses, ...ofImports].map((status) => ({ ...status, attached }));
 }
 
 /** Leaves out the services whose pods have all been replaced since their move. */

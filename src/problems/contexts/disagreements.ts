@@ -14,11 +14,13 @@ const MAX_NAMED = 5;
 /** The fields of `/status` that a comparison reads. */
 export interface ComparedStatus extends Pick<IdentifiedContext, "self" | "peers"> {
   readonly problems: readonly Problem[];
-  readonly imports: readonly (Primary & {
-    readonly service: string;
-    readonly namespaceExists: boolean;
-    readonly failover?: { readonly kind: string; readonly choice?: PolicyChoice | undefined } | undefined;
-  })[];
+  readonly imports: readonly ComparedImport[];
+}
+
+export interface ComparedImport extends Primary {
+  readonly service: string;
+  readonly namespaceExists: boolean;
+  readonly failover?: { readonly kind: string; readonly choice?: PolicyChoice | undefined } | undefined;
 }
 
 interface Primary {
@@ -71,6 +73,15 @@ export function policyViewOf({ self, peers, imports, problems }: ComparedStatus)
       ),
     ),
   };
+}
+
+/**
+ * Returns what all clusters must agree on for a service: its primary, or else the rules of an ActivePassive policy. If the result is
+ * the same in all clusters, {@link findDisagreements} finds no problem for this service.
+ */
+export function decisionOf({ primary, namespaceExists, failover }: ComparedImport): unknown {
+  const choice = namespaceExists && failover?.kind !== "members" ? failover?.choice : undefined;
+  return primary ?? (choice?.isActivePassive ? [choice.order, choice.minReady] : undefined);
 }
 
 /** @returns a problem for each service and peer of `own` on which the clusters disagree */

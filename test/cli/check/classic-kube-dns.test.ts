@@ -49,7 +49,11 @@ test("check warns of attached headless Services in both modes beside classic kub
 
 test("checkClassicKubeDns warns only if pods query a server with dnsmasq", async () => {
   const countIn = async (objects: readonly KubeObject[], resolver = CLUSTER_DNS) =>
-    (await checkClassicKubeDns(new DnsObjects(objects).api, resolver, [reportOf("db", "all-pods")])).length;
+    (
+      await checkClassicKubeDns(new DnsObjects(objects).api, resolver, async () => [
+        reportOf("db", "all-pods"),
+      ])
+    ).length;
   const ofNewGke = JSON.parse(JSON.stringify(kubeDns()).replace("k8s-dns-dnsmasq-nanny", "gke-coredns"));
   assert.equal(await countIn(kubeDns()), 1);
   assert.equal(await countIn(ofNewGke), 0);

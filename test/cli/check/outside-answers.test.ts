@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compareOutsideAnswers } from "../../../src/cli/check/outside-answers.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
+import { withSummary } from "../../../src/http/status/status-summary.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { OutsideFacts } from "../../../src/problems/outside-problems.ts";
 import { facts } from "../../http/facts.ts";
@@ -30,8 +31,8 @@ function statusOf(cluster: ClusterId, used: ClusterId | undefined, server: Parti
     clusters,
   };
   const imports = [{ imported: { ...resolve([makeState(EAST)]), outside } }];
-  return buildStatus(
-    facts({ self: { ...facts().self, cluster }, imports, outside: { ...SERVER, ...server } }),
+  return withSummary(
+    buildStatus(facts({ self: { ...facts().self, cluster }, imports, outside: { ...SERVER, ...server } })),
   );
 }
 

@@ -1,12 +1,17 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { writeFileSync } from "node:fs";
 import type { Socket } from "node:net";
+import { mock, type TestContext } from "node:test";
 import { notChecked } from "../../../src/model/path.ts";
 import type { ImportFacts, StatusFacts } from "../../../src/problems/facts.ts";
+import { systemClock } from "../../../src/runtime/clock.ts";
 import { exporter, facts, imported } from "../../http/facts.ts";
 import { serveSources } from "../../http/sources.ts";
-import { causeway } from "../../support/run-command.ts";
+import { EAST, WEST } from "../../resolve/builders.ts";
+import type { Scene } from "../../resolve/report/scenes.ts";
+import { causewayInColumns } from "../../support/run-command.ts";
 import { fakeCluster } from "./fake-cluster.ts";
+import { SceneClusters, type SceneService } from "./scene-clusters.ts";
 
 /** The commands that concern no service, or only one. */
 export const NARROW_COMMANDS = [
@@ -16,6 +21,59 @@ export const NARROW_COMMANDS = [
   "pause",
   "drain east --service shop/cart",
 ] as const;
+
+const BOTH = "--contexts=east,west";
+
+/** The commands that run on {@link openClusterset}. Namespace `bank` has the same three services at every size. */
+export const CLUSTERSET_COMMANDS = [
+  "status",
+  `status ${BOTH}`,
+  `status --watch ${BOTH}`,
+  `status -n bank ${BOTH}`,
+  `services -n bank ${BOTH}`,
+  `check ${BOTH}`,
+  `promote shop/cart --to=west --dry-run ${BOTH}`,
+  `join ${BOTH}`,
+  `verify -n shop --only=connect --image=causeway ${BOTH}`,
+  `history shop/cart ${BOTH}`,
+  `drain west --dry-run ${BOTH}`,
+  `undrain west ${BOTH}`,
+] as const;
+
+const PODS = { east: "RR", west: "RR" };
+const HEALTHY: readonly Omit<SceneService, "name">[] = [
+  { scene: { pods: PODS, feature: "primary" } },
+  { scene: { pods: PODS }, traits: ["farPeers", "sidecars"] },
+  { scene: { pods: PODS, policy: "westFirst" }, traits: ["outsideName"] },
+  { scene: { pods: PODS, policy: "local", attached: "ownPods" } },
+];
+const FAILING: readonly Scene[] = [
+  { pods: { east: "UU", west: "RR" }, policy: "local", attached: "ownPods" },
+  { pods: { east: "RR", west: "UU" }, feature: "primary" },
+];
+
+/**
+ * Starts two clusters in different regions. A quarter each of their services has a primary, no policy, an ActivePassive policy, or
+ * an attached Service. One has had a failback.
+ * @param failingCount the number of further services that have moved or are down
+ */
+export async function openClusterset(
+  t: Pick<TestContext, "after" | "mock">,
+  count: number,
+  failingCount = 0,
+  serve = serveSources,
+): Promise<void> {
+  const services = [
+    ...Array.from({ length: count }, (_, at) => ({
+      name: at === 0 ? "shop/cart" : `${at <= 3 ? "bank" : "shop"}/s${at}`,
+      ...HEALTHY[at % HEALTHY.length]!,
+      hasReturned: at === 7,
+    })),
+    ...Array.from({ length: failingCount }, (_, at) => ({ name: `shop/f${at}`, scene: FAILING[at % 2]! })),
+  ];
+  const clusters = await SceneClusters.open(t, serve);
+  for (const cluster of [EAST, WEST]) clusters.setServices(cluster, services);
+}
 
 export interface CommandResult {
   readonly code: number;
@@ -66,13 +124,29 @@ export async function runCounting(
   writeFileSync(`${cluster.folder}/leader.forward`, `Forwarding from ${new URL(daemon.url).host} -> 8310\n`);
   cluster.answer("/serviceexports/", { metadata: {} });
   cluster.answer("/clustersetmembers/east", { metadata: {}, spec: { pause: {} } });
+  return await countBytes(command);
+}
+
+/** Runs a command, with its lines about the past. `status --watch` ends after three readings. */
+export async function countBytes(command: string): Promise<CommandResult> {
   const sockets: Socket[] = [];
   const record = (message: unknown) => void sockets.push((message as { socket: Socket }).socket);
   subscribe("net.client.socket", record);
+  let readings = 0;
+  const sleep = systemClock.sleep.bind(systemClock);
+  const pause = mock.method(systemClock, "sleep", async (ms: number, signal: AbortSignal) => {
+    if (!command.includes("--watch")) await sleep(ms, signal);
+    else if (++readings === 3) process.listeners("SIGTERM").at(-1)!("SIGTERM");
+  });
   try {
-    const { code, stdout } = await causeway(...command.split(" "), "--request-timeout=100s");
+    const { code, stdout } = await causewayInColumns(
+      Infinity,
+      ...command.split(" "),
+      "--request-timeout=100s",
+    );
     return { code, stdout, readBytes: sockets.reduce((sum, { bytesRead }) => sum + bytesRead, 0) };
   } finally {
+    pause.mock.restore();
     unsubscribe("net.client.socket", record);
   }
 }

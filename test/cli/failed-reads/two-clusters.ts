@@ -22,7 +22,7 @@ const CLUSTERS = [
   { id: "west", peer: "east", ca: NEW_CA },
 ];
 
-const NO_CHANGE = {
+export const NO_CHANGE = {
   without: [],
   services: 1,
   nothing: [],
@@ -42,7 +42,7 @@ export type StatusChanges = (healthy: StatusFacts) => Partial<StatusFacts>;
  * @param changes lets the daemons report the state for which the command waits
  */
 export async function twoClusters(
-  t: TestContext,
+  t: Pick<TestContext, "after" | "mock">,
   changes?: StatusChanges,
   sourcesOf?: (cluster: string) => Partial<HttpSources>,
 ): Promise<FakeCluster> {
@@ -81,7 +81,7 @@ export async function twoClusters(
   return cluster;
 }
 
-function factsOf(cluster: string, peer: string, name: string): StatusFacts {
+export function factsOf(cluster: string, peer: string, name: string): StatusFacts {
   const { self } = facts();
   return facts({
     self: {

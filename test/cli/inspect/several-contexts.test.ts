@@ -7,6 +7,8 @@ import { type TestContext, test } from "node:test";
 import { Printer } from "../../../src/cli/common/printer.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
 import type { Overview } from "../../../src/http/page/overview.ts";
+import { outlineOf, SUMMARY_PARTS, shortenStatus } from "../../../src/http/status/status-summary.ts";
+import type { StatusDocument } from "../../../src/http/status/status-text.ts";
 import type { View } from "../../../src/http/ui/views.ts";
 import { isProblemCode } from "../../../src/model/problems.ts";
 import type { Problem } from "../../../src/problems/problem.ts";
@@ -65,7 +67,7 @@ async function serveScene(t: TestContext, daemons: RecordedStatuses[string]): Pr
 
 async function serveResponses(t: TestContext, responses: RecordedResponses): Promise<string> {
   const server = createServer(({ url = "" }, response) => {
-    const { status = 404, body = "" } = responses[url.split("?", 1)[0]!] ?? {};
+    const { status = 404, body = "" } = responses[url] ?? responses[url.split("?", 1)[0]!] ?? {};
     response.writeHead(status).end(body);
   }).listen(0, "127.0.0.1");
   t.after(() => server.close().closeAllConnections());
@@ -233,3 +235,33 @@ test("the step for a silent peer has the context of that peer, so check does not
   const [, line] = step.exec(await expectCommand("status --context=east", 2, step))!;
   assert.doesNotMatch(await expectCommand(`${line} --only=peers`, 3, /PeerSilent/), /causeway check/);
 });
+
+/** Adds the responses of a daemon that has the short form of the status. */
+function withShortForms(responses: RecordedResponses): RecordedResponses {
+  const whole = JSON.parse(responses["/status"]!.body) as StatusDocument;
+  const forms = ["", ...SUMMARY_PARTS].map((part) => {
+    const parts = SUMMARY_PARTS.filter((each) => each === part);
+    const { listedImports, ...short } = shortenStatus(whole, whole.imports.map(outlineOf), parts);
+    const imports = whole.imports.filter(({ service }) => listedImports.has(service));
+    const body = JSON.stringify({ ...whole, ...short, imports });
+    return [`/status?detailsFor=&summary=${part}`, { status: 200, body }] as const;
+  });
+  return { ...responses, ...Object.fromEntries(forms) };
+}
+
+for (const name of Object.keys(EXPECTED))
+  test(`${name}: status and check print the same from the short form of the statuses`, async (t) => {
+    const short = Object.entries(SCENES[name]!).map(
+      ([id, each]) => [id, each && withShortForms(each)] as const,
+    );
+    const outputs: unknown[][] = [];
+    for (const daemons of [SCENES[name]!, Object.fromEntries(short)])
+      await t.test(outputs.length === 0 ? "whole" : "short", async (inner) => {
+        const contexts = await serveScene(inner, daemons);
+        const results = [];
+        for (const line of ["status", "status -o json", "check --only=peers,services -o json"])
+          results.push(await causeway(...line.split(" "), contexts, "--request-timeout=100s"));
+        outputs.push(results);
+      });
+    assert.deepEqual(outputs[1], outputs[0]);
+  });

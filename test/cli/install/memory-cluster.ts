@@ -7,6 +7,8 @@ import { Session } from "../../../src/cli/common/session.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
 import { KubectlTransport } from "../../../src/cli/transport/kubectl-transport.ts";
 import { CLI_COMMAND } from "../../../src/config/command-names.ts";
+import { withSummary } from "../../../src/http/status/status-summary.ts";
+import type { StatusDocument } from "../../../src/http/status/status-text.ts";
 import type { ApiRequest } from "../../../src/kubernetes/client/client.ts";
 import type { ApiResponse } from "../../../src/kubernetes/client/response.ts";
 import { DaemonError } from "../../../src/model/errors.ts";
@@ -56,12 +58,16 @@ export class MemoryCluster extends MemoryObjects {
     );
     mock.method(KubectlTransport.prototype, "request", async (request: ApiRequest) => this.#request(request));
     mock.method(DaemonClient.prototype, "statusOfAnyVersion", async () => this.#respond("/status"));
-    mock.method(DaemonClient.prototype, "status", async () => {
+    const readStatus = async (): Promise<object> => {
       const status = this.#respond("/status");
       return isUnsupported(text(fields(fields(status).self).version))
         ? fail("The daemon is too old")
         : status;
-    });
+    };
+    mock.method(DaemonClient.prototype, "members", readStatus);
+    mock.method(DaemonClient.prototype, "summary", async () =>
+      withSummary((await readStatus()) as StatusDocument),
+    );
     mock.method(DaemonClient.prototype, "get", async (path: string) => ({
       status: 200,
       body: JSON.stringify(this.#respond(path)),

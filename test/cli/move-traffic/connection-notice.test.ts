@@ -64,13 +64,13 @@ test("all reads of the notice share a limit of 5 s", { timeout: 60_000 }, async 
   const clock = new VirtualClock();
   t.mock.method(systemClock, "setTimer", clock.setTimer.bind(clock));
   const hang = (ms: number): Promise<never> => clock.advance(ms).then(() => new Promise(() => {}));
-  const detailedStatus = Reflect.get(DaemonClient.prototype, "detailedStatus");
+  const statusOf = Reflect.get(DaemonClient.prototype, "statusOf");
   const status = t.mock.method(
     DaemonClient.prototype,
-    "detailedStatus",
-    async function (this: DaemonClient, namespace?: string) {
+    "statusOf",
+    async function (this: DaemonClient, ...args: Parameters<typeof statusOf>) {
       await clock.advance(3_000);
-      return detailedStatus.call(this, namespace);
+      return statusOf.apply(this, args);
     },
   );
   const list = Reflect.get(ObjectApi.prototype, "list");

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildStatus } from "../../../src/http/status/status.ts";
+import { withSummary } from "../../../src/http/status/status-summary.ts";
 import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { Promotion } from "../../../src/model/term.ts";
@@ -40,7 +41,7 @@ function active(...clusters: readonly ClusterId[]): NonNullable<Rules> {
   };
 }
 
-function viewOf(
+function statusOf(
   self: ClusterId,
   rules: Rules,
   {
@@ -56,15 +57,21 @@ function viewOf(
     facts: silent.map((each) => silentFor(each, 60_000)),
   });
   const members = peers.filter((each) => each !== self).map((each) => member(each));
-  return policyViewOf(
-    buildStatus(facts({ self: { ...facts().self, cluster: self }, members, imports: [{ imported }] })),
-  );
+  return buildStatus(facts({ self: { ...facts().self, cluster: self }, members, imports: [{ imported }] }));
+}
+
+function viewOf(...args: Parameters<typeof statusOf>) {
+  return policyViewOf(statusOf(...args));
 }
 
 /** @param policies of east, west and north */
 function messageFor(...policies: readonly Rules[]): string {
-  const views = policies.map((rules, at) => viewOf(CLUSTERS[at]!, rules));
-  return views.flatMap((view) => findDisagreements(view, views))[0]?.message ?? "";
+  const statuses = policies.map((rules, at) => statusOf(CLUSTERS[at]!, rules));
+  const views = statuses.map(policyViewOf);
+  const message = views.flatMap((view) => findDisagreements(view, views))[0]?.message ?? "";
+  const digests = new Set(statuses.map((status) => withSummary(status).summary.digests.decisions));
+  assert.ok(message === "" || digests.size > 1, "The short form of the status hides this disagreement");
+  return message;
 }
 
 test("findDisagreements names what each cluster chooses, and the cluster without a policy", () => {
