@@ -3,6 +3,7 @@ import { keyOf } from "../../kubernetes/objects/resources.ts";
 import type { ServiceObject } from "../../kubernetes/objects/types.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { fields, items, type JsonObject } from "../../text/json.ts";
+import { LabelIndex } from "../common/label-index.ts";
 
 const USUAL_PORTS: ReadonlyMap<unknown, string> = new Map(
   Object.entries({
@@ -61,19 +62,25 @@ export function findDataStores(
   services: readonly ServiceObject[],
   pods: readonly PodTraits[],
 ): ReadonlyMap<string, string> {
-  const byNamespace = Map.groupBy(pods, ({ namespace }) => namespace);
+  const index = new LabelIndex(
+    pods,
+    ({ labels }) => labels,
+    ({ namespace }) => namespace,
+  );
   const found = new Map<string, string>();
   for (const service of services) {
-    const sign = whyDataStore(service, byNamespace.get(service.meta.namespace) ?? []);
+    const sign = whyDataStore(service, index);
     if (sign !== undefined) found.set(keyOf(service.meta), sign);
   }
   return found;
 }
 
-function whyDataStore({ target, ports }: ServiceObject, pods: readonly PodTraits[]): string | undefined {
+function whyDataStore(
+  { meta, target, ports }: ServiceObject,
+  pods: LabelIndex<PodTraits>,
+): string | undefined {
   if (target === undefined) return undefined;
-  const selector = Object.entries(target.selector);
-  const selected = pods.filter(({ labels }) => selector.every(([key, value]) => labels[key] === value));
+  const selected = pods.select(meta.namespace, target.selector);
   if (selected.some(({ isOfStatefulSet }) => isOfStatefulSet)) return "its pods belong to a StatefulSet";
   if (selected.some(({ hasClaim }) => hasClaim)) return "its pods mount a PersistentVolumeClaim";
   const targets: readonly unknown[] = Object.values(target.ports);

@@ -27,6 +27,8 @@ export interface ReconnectPlan {
   readonly refused: readonly Refusal[];
   /** The services whose clients may still be connected to the cluster. */
   readonly remaining: readonly ServiceName[];
+  /** For each Deployment, all Services that select its pods. It is not part of the output. */
+  readonly served: ReadonlyMap<string | undefined, ReadonlySet<string>>;
 }
 
 type Deployments = ReadonlyMap<string | undefined, Deployment>;
@@ -71,7 +73,16 @@ export async function readPlan(
       obstacles.has(service) ? { service, ...obstacles.get(service)! } : [],
     ),
     remaining,
+    served: listServed(pods),
   };
+}
+
+function listServed(pods: ServerPods): ReconnectPlan["served"] {
+  const served = new Map<string | undefined, Set<string>>();
+  for (const [service, selected = []] of pods)
+    for (const { deployment } of selected)
+      served.getOrInsertComputed(deployment, () => new Set()).add(service);
+  return served;
 }
 
 /** Why the Deployment must not be restarted now. */

@@ -1,10 +1,12 @@
 /** What the daemons report for `reconnect`: the services that have left a cluster, and those that still need it. */
 
+import { isDeepStrictEqual } from "node:util";
 import type { HistoryDocument } from "../../history/report.ts";
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { namespaceOf, type ServiceName } from "../../model/names.ts";
 import { namesText } from "../../problems/incident-text.ts";
 import { findWriteOutage, withFailedWrites } from "../../problems/unwritten-text.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
 import type { Session } from "../common/session.ts";
 import { readHistory } from "../inspect/history-lines.ts";
 import {
@@ -31,6 +33,8 @@ export interface Destination {
 
 /** An export of the cluster, for the clients of all given contexts. */
 export interface ServiceTraffic {
+  /** The Services that are attached to it. */
+  readonly attached: readonly ServiceName[];
   /** Whether a failback, a drain or `--service` has selected it. */
   readonly hasLeft: boolean;
   /** Undefined if no history has the move. */
@@ -48,7 +52,11 @@ export interface Traffic {
   readonly nowMs: number;
   /** With `--service`, this has the rest of its namespace too, because services can share pods. */
   readonly services: ReadonlyMap<ServiceName, ServiceTraffic>;
+  /** By context. They are not newer than `services`. */
+  readonly histories: Histories;
 }
+
+type Histories = ReadonlyMap<string, HistoryDocument>;
 
 interface Use extends ClientName {
   readonly observer: string;
@@ -57,12 +65,49 @@ interface Use extends ClientName {
 
 /** @throws DaemonError unless every daemon answers */
 export async function readTraffic(session: Session, request: ReconnectRequest): Promise<Traffic> {
+  const histories = await readHistories(session, request);
+  return readServices(session, request, histories, (daemon) => daemon.detailedStatus(request.namespace));
+}
+
+/**
+ * Like {@link readTraffic}, but reads only the given services unless a history has changed since the last reading. A new failover of
+ * any other service changes the history.
+ */
+export async function readTrafficAgain(
+  session: Session,
+  request: ReconnectRequest,
+  last: Histories,
+  services: readonly ServiceName[],
+): Promise<Traffic> {
+  const histories = await readHistories(session, request);
+  const isUnchanged = histories
+    .entries()
+    .every(
+      ([context, { entries, notStored }]) =>
+        !notStored && isDeepStrictEqual(entries, last.get(context)?.entries),
+    );
+  return readServices(session, request, histories, (daemon) =>
+    isUnchanged ? daemon.statusOf(services, true) : daemon.detailedStatus(request.namespace),
+  );
+}
+
+async function readHistories(session: Session, { namespace }: ReconnectRequest): Promise<Histories> {
+  const read = async (context: string) =>
+    [context, await readHistory(await session.daemon(context), { scope: namespace })] as const;
+  return new Map(await session.mapContexts(read));
+}
+
+async function readServices(
+  session: Session,
+  request: ReconnectRequest,
+  histories: Histories,
+  readStatus: (daemon: DaemonClient) => Promise<StatusDocument>,
+): Promise<Traffic> {
   const { cluster, namespace } = request;
-  const reports = await session.mapContexts(async (context) => {
-    const daemon = await session.daemon(context);
-    const status = await daemon.detailedStatus(namespace);
-    return { status, history: await readHistory(daemon, { scope: namespace }) };
-  });
+  const reports = await session.mapContexts(async (context) => ({
+    status: await readStatus(await session.daemon(context)),
+    history: histories.get(context)!,
+  }));
   const { selected, times } = findMoves(reports, request);
   const uses = reports
     .flatMap(({ status }) => listUses(status, cluster))
@@ -72,6 +117,7 @@ export async function readTraffic(session: Session, request: ReconnectRequest): 
     .map(([service, same]): [ServiceName, ServiceTraffic] => [
       service,
       {
+        attached: same.flatMap((use) => use.attached?.service ?? []),
         hasLeft: selected.has(service),
         leftAtMs: times.get(service),
         destinations: listDestinations(same, cluster),
@@ -79,7 +125,11 @@ export async function readTraffic(session: Session, request: ReconnectRequest): 
         obstacle: findObstacle(same, cluster),
       },
     ]);
-  return { nowMs: Math.max(...reports.map(({ history }) => history.nowMs)), services: new Map(services) };
+  return {
+    nowMs: Math.max(...reports.map(({ history }) => history.nowMs)),
+    services: new Map(services),
+    histories,
+  };
 }
 
 function findMoves(

@@ -1,10 +1,12 @@
 /** The running pods behind the exports of one cluster. */
 
 import { namespaceOf, type ServiceName } from "../../model/names.ts";
+import type { Labels } from "../../model/selector.ts";
 import type { Pod } from "../../setup/object-types.ts";
 import { mapClusters } from "../common/context-groups.ts";
+import { LabelIndex } from "../common/label-index.ts";
 import type { Kubectl } from "../kubectl.ts";
-import { keyOf, type Labels, matchesSelector } from "./restartable-deployments.ts";
+import { keyOf } from "./restartable-deployments.ts";
 
 /** A pod that starts this soon after a move can still get connections, because kube-proxy lags and clocks differ. */
 export const SETTLE_MS = 10_000;
@@ -29,10 +31,17 @@ export async function readServerPods(kubectl: Kubectl, services: Iterable<Servic
       kubectl.api.list("Service", { namespace }),
       listRunningPods(kubectl, namespace),
     ]);
+    const index = new LabelIndex(
+      pods,
+      ({ labels }) => labels,
+      () => namespace,
+    );
     return all.map((service) => {
       const { selector = {} } = service.spec;
-      const selected = pods.filter(({ labels }) => matchesSelector(labels, selector));
-      return [keyOf(service), Object.keys(selector).length === 0 ? undefined : selected] as const;
+      return [
+        keyOf(service),
+        Object.keys(selector).length === 0 ? undefined : index.select(namespace, selector),
+      ] as const;
     });
   });
   return new Map(found.flat());

@@ -4,9 +4,10 @@ import { Session } from "../../../src/cli/common/session.ts";
 import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { serviceName } from "../../../src/model/names.ts";
 import { TERM_ANNOTATION } from "../../../src/model/well-known-labels.ts";
+import { ObjectApi } from "../../../src/setup/object-api.ts";
 import { facts, member } from "../../http/facts.ts";
 import { EXPORTS } from "../../kubernetes/world.ts";
-import { CART, makeEndpoint } from "../../resolve/builders.ts";
+import { CART, makeEndpoint, WEST } from "../../resolve/builders.ts";
 import { expectCommand } from "../common/expect-command.ts";
 import { FORBIDDEN } from "../common/fake-api.ts";
 import { StandbyScene, type Workload } from "./standby-scene.ts";
@@ -266,6 +267,46 @@ test("reconnect stops at a failover that begins during a restart", async (t) => 
     `${RECONNECT} --yes`,
     1,
     /^Stopped: the traffic of shop\/orders has changed: a failover/m,
+  );
+  assert.deepEqual(scene.restarted, ["cart"]);
+});
+
+test("reconnect also stops at a new failover of a service that it would not restart", async (t) => {
+  const scene = await StandbyScene.open(t, ["cart", "orders", "search"]);
+  await scene.failOverAndBack(["cart", "orders"]);
+  const patch = Reflect.get(ObjectApi.prototype, "patch");
+  t.mock.method(
+    ObjectApi.prototype,
+    "patch",
+    async function (this: ObjectApi, ...args: Parameters<typeof patch>) {
+      await scene.scaleEast(0, ["search"]);
+      return patch.apply(this, args);
+    },
+  );
+  await expectCommand(
+    `${RECONNECT} --yes`,
+    1,
+    /^Stopped: the traffic of shop\/search has changed: a failover/m,
+  );
+  assert.deepEqual(scene.restarted, ["cart"]);
+});
+
+test("reconnect stops at a failover to the next pods that it would restart, before the history has it", async (t) => {
+  const scene = await StandbyScene.open(t, ["cart", "orders", "search"]);
+  scene.workloads.get("search")!.selector = { app: "orders" };
+  const { attached } = scene.east.leader.daemon.kubernetes.controllers!;
+  await scene.failOverAndBack(["cart", "orders"]);
+  const failedOver = attached.reports().map((each) => ({
+    ...each,
+    ...(each.service === "shop/search" && { hasMoved: true, shares: [{ cluster: WEST, percent: 100 }] }),
+  }));
+  scene.onStatus = () => {
+    if (scene.restarted.length > 0) scene.changes = { attached: failedOver };
+  };
+  await expectCommand(
+    `${RECONNECT} --yes`,
+    1,
+    /^Stopped: the traffic of shop\/search has changed: a failover/m,
   );
   assert.deepEqual(scene.restarted, ["cart"]);
 });
