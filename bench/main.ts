@@ -82,7 +82,12 @@ const BENCHES: readonly {
   { name: "check", about: "CPU time and logins of the command `check`, compared with the last release" },
   {
     name: "status-bytes",
-    about: "bytes that commands about one service or none read, with 300 and 3,000 services",
+    about: "bytes that commands read from the daemons, with 1,000 and 10,000 services",
+  },
+  {
+    name: "attached-commands",
+    about: "CPU time of reconnect, export, drain, whatif and game-day with 100 and 1,000 attached Services",
+    isLong: true,
   },
   { name: "status", about: "the commands `status` and `services` with 50 clusters and 10,000 services" },
   {
