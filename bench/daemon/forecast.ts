@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { mock } from "node:test";
 import { parseArgs } from "node:util";
 import { nameOf } from "../../src/model/names.ts";
 import type { Loss } from "../../src/resolve/report/losses.ts";
@@ -12,7 +13,7 @@ import { checkFigure } from "../support/goal.ts";
 
 // Compares the CPU time of a forecast with that of resolving each service once. Two clusters export each service with one to nine pods. A third of the
 // services are attached and have five local pods, and a policy prefers west for half of them. The daemon is a follower in this
-// process. Options: `--services 3000`, and `--rounds 5`, of which the median counts.
+// process. It also counts the services that the forecast of a pause resolves. Options: `--services 3000`, and `--rounds 5`, of which the median counts.
 
 const PODS = 5;
 const MAX_PODS = 9;
@@ -81,6 +82,15 @@ async function resolveAll({ pipeline: { resolver } }: SimulatedDaemon): Promise<
   await resolver.settled();
 }
 
+/** To resolve a service, the forecaster must read its exports. */
+async function countResolvedForPause({ pipeline: { resolver, store } }: SimulatedDaemon): Promise<number> {
+  const reads = mock.method(store, "statesOf");
+  assert.deepEqual(await resolver.forecaster.forecastPause(new AbortController().signal), { effects: [] });
+  const { size } = new Set(reads.mock.calls.map((call) => call.arguments[0]));
+  reads.mock.restore();
+  return size;
+}
+
 const { values } = parseArgs({
   options: { services: { type: "string", default: "3000" }, rounds: { type: "string", default: "5" } },
 });
@@ -88,6 +98,7 @@ const count = integer("--services", values.services, 3, 10_000);
 const rounds = integer("--rounds", values.rounds, 1, 100);
 await using cluster = new BusyCluster();
 const daemon = await start(cluster, count);
+checkFigure("services resolved for a pause", await countResolvedForPause(daemon), "", { atMost: count / 10 });
 for (const [what, loss] of Object.entries(LOSSES)) {
   const [forecastsMs, resolutionsMs]: [number[], number[]] = [[], []];
   for (let round = 0; round < rounds; round += 1) {

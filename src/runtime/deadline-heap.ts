@@ -21,6 +21,10 @@ export class DeadlineHeap<T> {
     return this.#heap[0]?.atMs;
   }
 
+  has(item: T): boolean {
+    return this.#entries.has(item);
+  }
+
   /** Adds the item, or changes its time. O(log n). */
   set(item: T, atMs: number): void {
     this.delete(item);

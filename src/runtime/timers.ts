@@ -16,6 +16,10 @@ export class Timers<T> implements Disposable {
     this.#nowMs = () => clock[time]();
   }
 
+  has(item: T): boolean {
+    return this.#deadlines.has(item);
+  }
+
   set(item: T, atMs: number | undefined): void {
     if (atMs === undefined) this.#deadlines.delete(item);
     else this.#deadlines.set(item, atMs);

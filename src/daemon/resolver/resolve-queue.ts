@@ -25,6 +25,10 @@ export class ResolveQueue {
     return this.#services.size === 0;
   }
 
+  has(service: ServiceName): boolean {
+    return this.#services.has(service);
+  }
+
   add(services: readonly ServiceName[]): void {
     for (const service of services) this.#services.add(service);
   }

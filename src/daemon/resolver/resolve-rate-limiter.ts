@@ -36,6 +36,10 @@ export class ResolveRateLimiter implements Disposable {
     return isAllowed;
   }
 
+  isWaiting(service: ServiceName): boolean {
+    return this.#timers.has(service);
+  }
+
   record(service: ServiceName, endpointCount: number): void {
     const nowMs = this.#clock.now();
     const bucket = this.#buckets.getOrInsertComputed(

@@ -1,10 +1,20 @@
-import type { ImportedService } from "../../model/imported-service.ts";
+import { type Eligibility, hasFailure, type ImportedService } from "../../model/imported-service.ts";
+import { isReachable } from "../../model/member.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
+import { effectivePeerState } from "../selection/cluster-facts.ts";
+import { samplesOf } from "../table/compact-endpoints.ts";
 import { isSameService } from "../table/compare-services.ts";
 import { listUsedEndpoints, type UsedEndpoints } from "../traffic/used-endpoints.ts";
 
 const MAX_ADDRESSES = 8;
+/** A reachable cluster keeps these eligibilities in a pause. */
+const KEPT_IN_PAUSE: ReadonlySet<Eligibility["kind"]> = new Set([
+  "serving",
+  "draining",
+  "maintenance",
+  "notPrimary",
+]);
 
 /** Endpoints of one service in one cluster whose use depends on the checks. */
 export interface CheckEffect {
@@ -20,6 +30,18 @@ export interface CheckEffect {
 /** The response of `/whatif?pause=true`, which is the same during a pause and without one. */
 export interface PauseForecast {
   readonly effects: readonly CheckEffect[];
+}
+
+/** Whether a service that was resolved with the checks shows no result of them. */
+export function isUntouchedByChecks({ clusters }: ImportedService): boolean {
+  return clusters.every(
+    (exporter) =>
+      isReachable(effectivePeerState(exporter)) &&
+      KEPT_IN_PAUSE.has(exporter.eligibility?.kind ?? "serving") &&
+      // Behind a load balancer, only these numbers show the pods on nodes that are down.
+      exporter.backingPods?.ready === exporter.backingPods?.total &&
+      !samplesOf(exporter).some((each) => hasFailure(each) || each.endpoint.isNodeDown),
+  );
 }
 
 /** Compares a service with and without the results of the checks. */

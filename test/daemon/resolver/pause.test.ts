@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { hasFailure } from "../../../src/model/imported-service.ts";
 import type { Pause } from "../../../src/model/member.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
 import { pauseForecastText } from "../../../src/resolve/forecast/pause-forecast.ts";
 import { CART, EAST, makeEndpoint, makeState, WEST, wishes } from "../../resolve/builders.ts";
 import { reachOf } from "../../resolve/reach.ts";
@@ -64,6 +66,43 @@ for (const [what, fail] of Object.entries(FAULTS))
     await shop.clock.advance(60_000);
     await resolver.settled();
     assert.deepEqual(shop.clustersInUse, [EAST]);
+  });
+
+test("the forecast of a pause resolves only the services that a check has changed", async (context) => {
+  const shop = new Shop();
+  using resolver = shop.resolver;
+  await shop.members("relayed", 0);
+  await shop.exportCart(EAST, WEST);
+  const other = parseServiceName("shop/other");
+  shop.states.set(other, [makeState(WEST, { service: other }, [makeEndpoint("10.2.0.9")])]);
+  FAULTS["a node that is down"]!(shop);
+  shop.drained = EAST;
+  await shop.setPause(undefined);
+  const reads = context.mock.method(shop.states, "get");
+  await resolver.forecaster.forecastPause(new AbortController().signal);
+  assert.deepEqual(new Set(reads.mock.calls.flatMap((call) => call.arguments)), new Set([CART]));
+});
+
+for (const [waitsFor, changeCount] of [
+  ["its turn", 1],
+  ["the rate limit", 10],
+] as const)
+  test(`the forecast of a pause has a new failure of a service that still waits for ${waitsFor}`, async () => {
+    const shop = new Shop();
+    using resolver = shop.resolver;
+    await shop.members("connected", 0);
+    const pods = Array.from({ length: 100 }, (_, at) => makeEndpoint(`10.2.0.${100 + at}`));
+    shop.states.set(CART, [makeState(WEST, {}, pods)]);
+    for (let change = 0; change < changeCount; change += 1) {
+      resolver.enqueue([CART]);
+      await resolver.settled();
+    }
+    shop.states.set(CART, [makeState(WEST, {}, pods.with(0, { ...pods[0]!, isNodeDown: true }))]);
+    resolver.enqueue([CART]);
+    if (waitsFor === "the rate limit") await resolver.settled();
+    assert.ok(!shop.cart!.clusters[0]!.endpoints.some(hasFailure));
+    const forecast = await resolver.forecaster.forecastPause(new AbortController().signal);
+    assert.equal(pauseForecastText(forecast!), "shop/cart: 10.2.0.100 in west would get traffic\n");
   });
 
 test("during a pause, responses keep no traffic in an unreachable cluster, and its hold applies", async () => {
