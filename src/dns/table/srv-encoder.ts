@@ -3,7 +3,7 @@ import { writeUint16, writeUint32 } from "../message/bytes.ts";
 import { inZone, wireName, type Zone } from "../message/name.ts";
 import { CLASS_IN, POINTER_TO_QUESTION, TYPE_SRV } from "../message/protocol.ts";
 import { type EncodedSet, MAX_ANSWER_BYTES } from "./lay-out-entry.ts";
-import { type NameAnswers, portsIn, type SrvSet, type Target } from "./name-answers.ts";
+import { portsIn, type SrvSet, type Target } from "./name-answers.ts";
 
 /** Offsets in an SRV record. The name of the target is never compressed (RFC 2782). */
 const DATA_AT = 12;
@@ -45,11 +45,9 @@ export class SrvEncoder {
   }
 }
 
-/** The SRV targets of a name for which its answer has room. */
-export function listFittingTargets({ sets }: NameAnswers, zone: Zone): readonly Target[] {
-  return sets
-    .flatMap((set) => (set.kind === "srv" ? fitIntoMessage(place(set, zone), set.seed) : []))
-    .map(({ target }) => target);
+/** The targets for which an answer has room. */
+export function listFittingTargets(set: SrvSet, zone: Zone): readonly Target[] {
+  return fitIntoMessage(place(set, zone), set.seed).map(({ target }) => target);
 }
 
 function encode(set: SrvSet, zone: Zone, ttlSeconds: number): SrvRecords {

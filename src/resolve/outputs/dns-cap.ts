@@ -4,7 +4,7 @@ import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../m
 import { MAX_ADDRESSES_PER_NAME } from "../../model/limits.ts";
 import type { Endpoint, IpFamily } from "../../model/record.ts";
 import { countEndpoints } from "../table/compact-endpoints.ts";
-import { listDnsTargets, portViewsOf, viewOfPort } from "./port-views.ts";
+import { listDnsTargets, portViewsOf } from "./port-views.ts";
 import { getsTrafficByDns, priorityOf } from "./select-headless.ts";
 import { keepWithinCap } from "./shared-cap.ts";
 
@@ -100,11 +100,29 @@ export interface SrvAnswer {
   readonly addresses: ReadonlySet<string>;
 }
 
-/** The endpoints that the SRV answer of a port would list if it had room. */
-export function listSrvCandidates(imported: ImportedService, port: string): readonly DnsCandidate[] {
-  return listCandidates(viewOfPort(imported, port)).filter(
-    (each) => isSrvTarget(each) && each.ports.some(({ name }) => name === port),
-  );
+/** The SRV answers of some ports that have the same pods, and list the same ones. */
+interface EqualSrvAnswers extends Pick<SrvAnswer, "addresses"> {
+  readonly ports: readonly string[];
+  /** The endpoints that the answers would list if they had room. */
+  readonly candidates: readonly DnsCandidate[];
+}
+
+/** Lists the pods once for all equal answers, because a service can have 10,000 pods and 100 ports. */
+export function groupSrvAnswers(
+  imported: ImportedService,
+  answers: readonly SrvAnswer[],
+): readonly EqualSrvAnswers[] {
+  if (answers.length === 0) return [];
+  return portViewsOf(imported).flatMap((view) => {
+    const names = new Set(view.ports.map(({ name }) => name));
+    const ofView = answers.filter(({ port }) => names.has(port));
+    const candidates = listCandidates(view).filter(isSrvTarget);
+    return Array.from(Map.groupBy(ofView, ({ addresses }) => [...addresses].join()).values(), (equal) => ({
+      ports: equal.map(({ port }) => port),
+      addresses: equal[0]!.addresses,
+      candidates,
+    }));
+  });
 }
 
 /** Finds the endpoints for which the SRV answer of some port has no room. @param imported unpacked */
@@ -113,10 +131,8 @@ export function findOmittedBySrv(
   answers: readonly SrvAnswer[],
 ): ReadonlySet<Endpoint> {
   return new Set(
-    answers.flatMap(({ port, addresses }) =>
-      listSrvCandidates(imported, port).flatMap(({ endpoint }) =>
-        addresses.has(endpoint.address) ? [] : endpoint,
-      ),
+    groupSrvAnswers(imported, answers).flatMap(({ candidates, addresses }) =>
+      candidates.flatMap(({ endpoint }) => (addresses.has(endpoint.address) ? [] : endpoint)),
     ),
   );
 }
@@ -131,8 +147,9 @@ export function findOmittedByDns(
 ): ReadonlySet<Endpoint> {
   if (!hasDnsCap(imported)) return new Set();
   const omitted = new Set(listDnsTargets(imported).map(({ endpoint }) => endpoint));
+  const answered = new Map(srvAnswers.map(({ port, addresses }) => [port, addresses]));
   const hasSrvRecord = ({ address }: Endpoint, name: string) =>
-    name !== "" && (srvAnswers.find(({ port }) => port === name)?.addresses.has(address) ?? true);
+    name !== "" && (answered.get(name)?.has(address) ?? true);
   const targets = portViewsOf(imported)
     .flatMap((view) => fitIntoName(view, listCandidates(view).filter(isSrvTarget)))
     .filter(

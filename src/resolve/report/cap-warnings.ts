@@ -5,12 +5,12 @@ import { listText } from "../../text/printable.ts";
 import {
   type DnsCandidate,
   fitIntoName,
+  groupSrvAnswers,
   hasDnsCap,
   listCandidates,
-  listSrvCandidates,
   type SrvAnswer,
 } from "../outputs/dns-cap.ts";
-import { firstPriority } from "../outputs/endpoint-priorities.ts";
+import { createPortKeys, firstPriority } from "../outputs/endpoint-priorities.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
 
 interface Sample {
@@ -31,14 +31,17 @@ export function dnsCapWarnings(imported: ImportedService): readonly string[] {
   });
 }
 
-/** One warning for each port whose SRV answer lacks pods. */
+/** One warning for each different sample among the SRV answers that lack pods. */
 export function srvCapWarnings(imported: ImportedService, answers: readonly SrvAnswer[]): readonly string[] {
-  return answers.flatMap(({ port, addresses }) => {
-    const samples = samplesOf(listSrvCandidates(imported, port), ({ endpoint }) =>
-      addresses.has(endpoint.address),
-    );
-    if (samples.every(({ kept, total }) => kept === total)) return [];
-    return `The SRV answer of port ${port} has room for 64 KiB and ${MAX_ADDRESSES_PER_NAME} addresses, so it lists ${samplesText(samples)}`;
+  const portsBySample = new Map<string, string[]>();
+  for (const { ports, candidates, addresses } of groupSrvAnswers(imported, answers)) {
+    const samples = samplesOf(candidates, ({ endpoint }) => addresses.has(endpoint.address));
+    if (samples.some(({ kept, total }) => kept < total))
+      portsBySample.getOrInsert(samplesText(samples), []).push(...ports);
+  }
+  return Array.from(portsBySample, ([sample, ports]) => {
+    const ofPorts = `${ports.length === 1 ? "port" : "each of the ports"} ${listText(ports)}`;
+    return `The SRV answer of ${ofPorts} has room for 64 KiB and ${MAX_ADDRESSES_PER_NAME} addresses, so it lists ${sample}`;
   });
 }
 
@@ -53,10 +56,10 @@ function samplesOf(all: readonly DnsCandidate[], isKept: (each: DnsCandidate) =>
 export function serviceEntryCapWarnings(imported: ImportedService): readonly string[] {
   const { ips, ports, clusters } = imported;
   if (ips.length === 0 || isNodeLocal(imported)) return [];
-  const warnings = ports.flatMap((port) => {
-    if (port.protocol !== "TCP") return [];
+  const tcpPorts = ports.filter(({ protocol }) => protocol === "TCP");
+  const warnings = [...Map.groupBy(tcpPorts, createPortKeys(imported)).values()].flatMap(([port]) => {
     // The sizes of the samples are the same for each importer.
-    const samples = firstPriority(imported, port, clusters[0]!.cluster, MAX_ENDPOINTS_PER_ENTRY).map(
+    const samples = firstPriority(imported, port!, clusters[0]!.cluster, MAX_ENDPOINTS_PER_ENTRY).map(
       ({ exporter: { cluster }, endpoints: { length: kept }, omitted }) => ({
         cluster,
         kept,

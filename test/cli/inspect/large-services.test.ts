@@ -3,7 +3,7 @@ import { test } from "node:test";
 import dnsPacket, { type SrvAnswer } from "dns-packet";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
-import type { ServiceExportState, ServiceType } from "../../../src/model/record.ts";
+import type { Port, ServiceExportState, ServiceType } from "../../../src/model/record.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { explanationText } from "../../../src/resolve/report/explain-text.ts";
 import { explainLookup, lookUp } from "../../../src/xds/targets.ts";
@@ -59,6 +59,29 @@ test("explain marks the pods that an SRV answer omits below the cap on addresses
   const output = await expectCommand("explain shop/cart", 0, warning);
   const marked = output.match(/10\.1\.\d+\.\d+(?=.*left out of an SRV answer)/g);
   assert.deepEqual(new Set(marked), new Set(omitted));
+});
+
+test("explain has one warning for the SRV answers that omit equally many pods", () => {
+  const ports = ["a", "b", "c", "d", "some", "few"].map(
+    (name, at): Port => ({ name, protocol: "TCP", port: 80 + at }),
+  );
+  const pods = Array.from({ length: 1_200 }, (_, at) =>
+    makeEndpoint(`10.1.${at >> 7}.${at % 128}`, {
+      hostname: `p${at}`,
+      ports: ports.slice(0, at < 10 ? 6 : at < 1_100 ? 5 : 4),
+    }),
+  );
+  const imported = resolve([makeState(EAST, { type: "Headless", ports }, pods)]);
+  const { warnings } = explain(imported, {
+    srvAnswers: InProcess.of([imported]).catalog.srvAnswersOf(imported.service),
+  });
+  assert.deepEqual(
+    warnings?.filter((each) => each.includes("SRV answer")),
+    [
+      "The SRV answer of each of the ports a, b, c and 1 more has room for 64 KiB and 1000 addresses, so it lists 1000 of 1200 in east",
+      "The SRV answer of port some has room for 64 KiB and 1000 addresses, so it lists 1000 of 1100 in east",
+    ],
+  );
 });
 
 test("explain has no warning for an SRV answer that lists all pods", () => {
