@@ -50,6 +50,8 @@ const pid = agent.child.pid!;
 
 track(CONNECTIONS, "-s 10.1.0.1 --state ESTABLISHED --status SEEN_REPLY --timeout 3600");
 await checkCpu("empty list", [], RENEW_SECONDS, 1);
+console.log(`  at rest: ${memoryMibOf(pid, "VmRSS").toFixed(1)} MiB resident`);
+checkFigure("anonymous memory at rest", memoryMibOf(pid, "RssAnon"), " MiB", { atMost: 18 });
 await checkCpu("1,000 addresses, 20,000 connections", ADDRESSES, RENEW_SECONDS, 15);
 await agent.untilListed(ADDRESSES.length);
 const unanswered = `--state SYN_SENT --timeout ${HANDSHAKE_SECONDS}`;

@@ -1,4 +1,5 @@
-import { get, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
+import { http } from "./node-http.ts";
 
 export interface HttpResponse {
   readonly status: number;
@@ -15,7 +16,7 @@ export async function httpGet(
   headers: Readonly<Record<string, string>> = {},
 ): Promise<HttpResponse> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    get(url, { agent: false, headers, signal }, resolve).on("error", reject);
+    http.get(url, { agent: false, headers, signal }, resolve).on("error", reject);
   });
   const chunks: Buffer[] = [];
   let sizeBytes = 0;

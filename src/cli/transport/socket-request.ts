@@ -1,6 +1,7 @@
-import { request as httpRequest, type IncomingMessage } from "node:http";
+import type { IncomingMessage } from "node:http";
 import type { ApiRequest } from "../../kubernetes/client/client.ts";
 import type { ApiResponse } from "../../kubernetes/client/response.ts";
+import { http } from "../../runtime/node-http.ts";
 
 export interface ProxyResponse extends ApiResponse {
   readonly retryAfter: string | undefined;
@@ -26,7 +27,8 @@ export async function sendToSocket(
   const content = body === undefined ? "" : JSON.stringify(body);
   const headers = { accept, "content-type": contentType, "content-length": Buffer.byteLength(content) };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    httpRequest({ socketPath, method, path: urlOf(request), headers, signal, agent: false }, resolve)
+    http
+      .request({ socketPath, method, path: urlOf(request), headers, signal, agent: false }, resolve)
       .on("error", reject)
       .end(content);
   });

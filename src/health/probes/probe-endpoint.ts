@@ -3,10 +3,8 @@ import { connect } from "node:net";
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import type { ProbeRules } from "../../model/failover.ts";
 import { formatHostPort } from "../../model/network/host-port.ts";
+import { http } from "../../runtime/node-http.ts";
 import { isOwnError } from "../handshake/result.ts";
-
-// Avoid `import` for node:http: it would also load Node's WebSocket client, which costs memory and time at every start.
-const { request } = process.getBuiltinModule("node:http");
 
 export interface Probe {
   readonly address: string;
@@ -57,7 +55,7 @@ function probeTcp({ address, port }: Probe, signal: AbortSignal): Promise<ProbeO
 function probeHttp({ address, port, authority, rules }: Probe, signal: AbortSignal): Promise<ProbeOutcome> {
   return new Promise((resolve) => {
     const headers = { host: authority, "user-agent": "causeway", connection: "close" };
-    const get = request({ host: address, port, path: rules.path, headers, agent: false, signal });
+    const get = http.request({ host: address, port, path: rules.path, headers, agent: false, signal });
     get.once("response", ({ statusCode = 500 }) => {
       resolve(statusCode >= 200 && statusCode < 400);
       get.destroy();
