@@ -36,6 +36,7 @@ const BENCHES: readonly {
     about: "CPU time of a forecast for 3,000 services, compared with resolving each of them once",
     isLong: true,
   },
+  { name: "many-ports", about: "CPU time of `explain` and of the history with 100 ports, compared with few" },
   { name: "named-policy", about: "services that are resolved for a policy that names one of 2,000" },
   {
     name: "attach-namespace",
@@ -68,7 +69,11 @@ const BENCHES: readonly {
     about: "a change of the leader, and idle CPU time with two replicas, compared with the last release",
     isLong: true,
   },
-  { name: "rest-memory", about: "memory of an idle daemon, compared with the last release", isLong: true },
+  {
+    name: "rest-memory",
+    about: "memory of the certificate controller, and of an idle daemon, compared with the last release",
+    isLong: true,
+  },
   {
     name: "idle-gc",
     about: "longest pause of a daemon that becomes idle, compared with the last release",
