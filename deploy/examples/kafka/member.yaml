@@ -45,7 +45,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: kafka
-          image: apache/kafka:4.1.1
+          image: apache/kafka:4.4.0
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

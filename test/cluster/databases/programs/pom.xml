@@ -6,7 +6,7 @@
   <version>0</version>
   <properties>
     <!-- The version of deploy/examples/kafka/member.yaml. -->
-    <kafka.version>4.1.1</kafka.version>
+    <kafka.version>4.4.0</kafka.version>
   </properties>
   <dependencies>
     <dependency>
