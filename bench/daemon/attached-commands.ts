@@ -133,9 +133,9 @@ class Clusterset implements AsyncDisposable {
     return {
       status: () => ({
         ...this.#statusOf("east", "west"),
-        imports: Array.from(resolver.table.values(), (imported) => kubernetes.importFacts(imported)),
+        imports: Array.from(resolver.table.values(), (imported) => kubernetes.reports.importFacts(imported)),
         attached: attached.reports(),
-        objectsOf: (service) => kubernetes.objectsOf(service),
+        objectsOf: (service) => kubernetes.reports.objectsOf(service),
       }),
       history: (query) => history!.report(query),
       known: () => resolver.forecaster.known(),

@@ -58,7 +58,7 @@ test("Kubernetes writes nothing after a restart without changes", async () => {
   scene.syncCluster(WEST, [said[0]]);
   scene.syncCluster(NORTH, [said[1]]);
   await sleep(300);
-  assert.equal(scene.writeCount, 0, JSON.stringify([...scene.kubernetes.status().writes]));
+  assert.equal(scene.writeCount, 0, JSON.stringify([...scene.kubernetes.reports.status().writes]));
   assert.deepEqual(await snapshot(scene), before);
 });
 
@@ -204,7 +204,7 @@ test("Kubernetes writes only fields that older CRDs have, and each of them once 
     scene.controllers.imports.enqueueAll();
     await sleep(100);
   }
-  assert.equal(scene.writeCount, before, JSON.stringify([...scene.kubernetes.status().writes]));
+  assert.equal(scene.writeCount, before, JSON.stringify([...scene.kubernetes.reports.status().writes]));
 });
 
 test("Kubernetes keeps services exported while the ServiceExport CRD is deleted and installed again", async () => {

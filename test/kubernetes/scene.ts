@@ -169,14 +169,14 @@ export class Scene extends Clusterset implements AsyncDisposable {
       const before = this.writeCount;
       await sleep(300);
       assert.equal(this.writeCount, before);
-      const busy = this.kubernetes.status().queues.filter(({ depth }) => depth > 0);
+      const busy = this.kubernetes.reports.status().queues.filter(({ depth }) => depth > 0);
       assert.deepEqual(busy, []);
     });
   }
 
   /** The number of write requests. */
   get writeCount(): number {
-    return [...this.kubernetes.status().writes.values()].reduce((sum, count) => sum + count, 0);
+    return [...this.kubernetes.reports.status().writes.values()].reduce((sum, count) => sum + count, 0);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

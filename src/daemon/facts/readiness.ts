@@ -16,7 +16,7 @@ export function findReasonsNotReady({ client, kubernetes, dns }: Started): reado
     reasons.push(`the Kubernetes API does not answer: ${client.health.lastError}`);
   } else if (kubernetes === undefined)
     reasons.push("this cluster's id has not been read from the Kubernetes API yet");
-  else if (!kubernetes.isSynced) reasons.push(...listMissingKinds(kubernetes.status()));
+  else if (!kubernetes.isSynced) reasons.push(...listMissingKinds(kubernetes.reports.status()));
   if (dns === undefined) reasons.push("DNS is not open");
   else if (!dns.server.isSynced)
     reasons.push("DNS answers SERVFAIL until the first lists from the Kubernetes API are complete");
@@ -50,7 +50,7 @@ function describeAddress({ config, kubernetes, replica }: Started): readonly str
 
 /** Returns a sentence for each kind that is not installed, may not be listed, or lost its objects when its CRD was deleted. */
 export function describeKinds({ kubernetes }: Pick<Started, "kubernetes">): readonly string[] {
-  const kinds = kubernetes?.status().kinds ?? [];
+  const kinds = kubernetes?.reports.status().kinds ?? [];
   const absent = kinds.filter(({ state, optional }) => state === "absent" && !optional);
   const forbidden = kinds.filter(({ state }) => state === "forbidden");
   const retained = kinds.filter((each) => each.held.count > 0);

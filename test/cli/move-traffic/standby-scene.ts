@@ -125,7 +125,9 @@ export class StandbyScene {
         this.onStatus?.();
         return facts({
           members: [member("east", { self: true }), member("west")],
-          imports: Array.from(daemon.table.values(), (imported) => daemon.kubernetes.importFacts(imported)),
+          imports: Array.from(daemon.table.values(), (imported) =>
+            daemon.kubernetes.reports.importFacts(imported),
+          ),
           attached: daemon.kubernetes.controllers!.attached.reports(),
           restrictions: this.#restrictions,
           ...this.changes,

@@ -110,11 +110,15 @@ function backendsOf(world: World, name = "cart", port = "http"): { ready: string
 }
 
 function problemsOf(world: World): readonly string[] {
-  return world.kubernetes.warnings().map(({ reason, object, message }) => `${reason} ${object}: ${message}`);
+  return world.kubernetes.reports
+    .warnings()
+    .map(({ reason, object, message }) => `${reason} ${object}: ${message}`);
 }
 
 function countWrites(world: World, resource = ""): number {
-  const counts = [...world.kubernetes.status().writes].filter(([request]) => request.includes(resource));
+  const counts = [...world.kubernetes.reports.status().writes].filter(([request]) =>
+    request.includes(resource),
+  );
   return counts.reduce((sum, [, count]) => sum + count, 0);
 }
 
@@ -597,7 +601,7 @@ async function countWork(count: number): Promise<Readonly<Record<string, number>
     world.controllers.attached.reports().filter(({ reserve }) => reserve.length === 1).length,
     count,
   );
-  const countRuns = () => world.kubernetes.status().queues.reduce((sum, { runs }) => sum + runs, 0);
+  const countRuns = () => world.kubernetes.reports.status().queues.reduce((sum, { runs }) => sum + runs, 0);
   const [runs, writes] = [countRuns(), countWrites(world)];
   exportFrom(world, WEST, "10.2.0.9", { service: parseServiceName("shop/app-0") });
   await world.settle(20_000);
@@ -655,7 +659,7 @@ for (const [balancer, annotations, spec, problem] of [
     annotate(world, "cart", { [ATTACH]: "cart", ...annotations });
     await world.settle();
     assert.equal(
-      world.kubernetes
+      world.kubernetes.reports
         .warnings()
         .map(({ reason }) => reason)
         .join(),

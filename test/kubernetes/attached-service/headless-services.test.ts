@@ -285,11 +285,11 @@ test("a contested name is reported only while it lasts, and the remote pod gets 
   await using world = await stretched(ALL_PODS);
   exportFrom(world, WEST, [pod("db-0", IN_WEST)]);
   assert.deepEqual(await recordsOf(world), [`db-0 ${OWN}`, `db-2 ${IN_NORTH}`]);
-  assert.deepEqual(world.kubernetes.warnings(), []);
+  assert.deepEqual(world.kubernetes.reports.warnings(), []);
   assert.match(await problemsOf(world), /^PartlyAttached: .* the same name.*: db-0 \(east, west\)\./);
   setOwnPods(world);
   assert.deepEqual(await recordsOf(world), [`db-0 ${IN_WEST}`, `db-2 ${IN_NORTH}`]);
-  assert.deepEqual(world.kubernetes.warnings(), []);
+  assert.deepEqual(world.kubernetes.reports.warnings(), []);
 });
 
 test("a name that is contested again is not reported at once", async () => {
@@ -300,7 +300,7 @@ test("a name that is contested again is not reported at once", async () => {
   await world.settle();
   setOwnPods(world, pod("db-0", OWN));
   await world.settle();
-  assert.deepEqual(world.kubernetes.warnings(), []);
+  assert.deepEqual(world.kubernetes.reports.warnings(), []);
   assert.match(await problemsOf(world), /the same name/);
 });
 

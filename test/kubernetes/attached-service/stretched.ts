@@ -77,7 +77,7 @@ export async function recordsOf(world: World, name = "cart"): Promise<readonly s
 
 export async function problemsOf(world: World): Promise<string> {
   await world.settle(REPORTED_MS);
-  return world.kubernetes
+  return world.kubernetes.reports
     .warnings()
     .map(({ reason, message }) => `${reason}: ${message}`)
     .join("\n");

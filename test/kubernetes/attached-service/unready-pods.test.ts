@@ -36,7 +36,7 @@ async function withClientService(annotations: JsonObject, spec: JsonObject): Pro
 
 async function problemsAfter(world: World, seconds: number): Promise<string> {
   await world.settle(seconds * 1_000);
-  return world.kubernetes
+  return world.kubernetes.reports
     .warnings()
     .map(({ reason, message }) => `${reason}: ${message}`)
     .join("\n");

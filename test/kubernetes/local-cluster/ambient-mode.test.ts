@@ -53,7 +53,7 @@ function reached({ api }: World, service: string, port: number = HTTP.port): rea
 }
 
 function warningsOf({ kubernetes }: World, code: string): readonly string[] {
-  return kubernetes
+  return kubernetes.reports
     .warnings()
     .flatMap(({ reason, object, message }) => (reason === code ? `${object}: ${message}` : []));
 }

@@ -129,11 +129,11 @@ test("ClusterSetIps has the addresses from the API server's answer before the in
   assert.ok(changes.length >= 1);
 });
 
-test("Kubernetes.status describes informers, queues and writes", async () => {
+test("KubernetesReports.status describes informers, queues and writes", async () => {
   await using world = await World.begun();
   world.setExport(makeState(WEST, {}, [makeEndpoint("10.2.0.1")]));
   await world.settle();
-  const shown = world.kubernetes.status();
+  const shown = world.kubernetes.reports.status();
   assert.deepEqual(
     shown.kinds.map(({ kind, state }) => `${kind} ${state}`),
     [

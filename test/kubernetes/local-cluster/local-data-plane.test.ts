@@ -171,7 +171,7 @@ test("a Service without a selector stays attached on OVN-Kubernetes, with a warn
     spec: { ports: [{ ...HTTP }], publishNotReadyAddresses: true },
   });
   await world.settle();
-  const warning = world.kubernetes.warnings().find(({ object }) => object === "Service shop/basket");
+  const warning = world.kubernetes.reports.warnings().find(({ object }) => object === "Service shop/basket");
   assert.equal(warning?.reason, "PartlyAttached");
   assert.match(warning.message, /OVN-Kubernetes also uses reserves/);
 });

@@ -30,7 +30,7 @@ test("OtherControllers reports each controller once, until its objects are gone"
   world.api.put(IMPORTS, { metadata: { namespace: "shop", name: "cart" } });
   world.api.put(IMPORTS, { metadata: { namespace: "shop", name: "db" }, spec: { ips: ["192.0.2.1"] } });
   await world.settle();
-  const warnings = world.kubernetes.warnings();
+  const warnings = world.kubernetes.reports.warnings();
   assert.deepEqual(
     warnings.map(({ object }) => object),
     [
@@ -45,7 +45,7 @@ test("OtherControllers reports each controller once, until its objects are gone"
   assert.deepEqual(world.api.writes, []);
   for (const kind of [SLICES, IMPORTS]) for (const key of world.api.keys(kind)) world.api.remove(kind, key);
   await world.settle();
-  assert.deepEqual(world.kubernetes.warnings(), []);
+  assert.deepEqual(world.kubernetes.reports.warnings(), []);
 });
 
 test("OtherControllers ignores objects of Causeway, of Kubernetes and of users", async () => {
@@ -58,7 +58,7 @@ test("OtherControllers ignores objects of Causeway, of Kubernetes and of users",
     "karmada.io/managed": "true",
   });
   await world.settle();
-  assert.deepEqual(world.kubernetes.warnings(), []);
+  assert.deepEqual(world.kubernetes.reports.warnings(), []);
 });
 
 test("OtherControllers reports at most 10 controllers", async () => {
@@ -66,7 +66,7 @@ test("OtherControllers reports at most 10 controllers", async () => {
   for (let at = 0; at < 12; at += 1)
     putSlice(world, `cart-${at}`, { [SLICE_MANAGED_BY_LABEL]: `c${at}`, [SOURCE_SERVICE_LABEL]: "cart" });
   await world.settle();
-  assert.equal(world.kubernetes.warnings().length, 10);
+  assert.equal(world.kubernetes.reports.warnings().length, 10);
 });
 
 test("ownerOf keeps endpoints that Karmada copied from other clusters out of an export", async () => {

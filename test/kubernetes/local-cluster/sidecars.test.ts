@@ -12,7 +12,7 @@ const IN_WEST = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
 async function isReported(world: World, labels: JsonObject): Promise<boolean> {
   world.api.put("namespaces", { metadata: { name: "mesh", labels } });
   await world.settle();
-  return world.kubernetes.warnings().some(({ reason }) => reason === "SidecarsWithoutServiceEntries");
+  return world.kubernetes.reports.warnings().some(({ reason }) => reason === "SidecarsWithoutServiceEntries");
 }
 
 test("SidecarsWithoutServiceEntries follows the labels of Namespaces", async () => {
@@ -62,7 +62,7 @@ test("importFacts reports that sidecars may stay while the ServiceEntry cannot b
   await world.opened();
   world.begin();
   world.setExport(IN_WEST);
-  const mayStay = () => world.kubernetes.importFacts(world.table.get(CART)!).sidecarsMayStay;
+  const mayStay = () => world.kubernetes.reports.importFacts(world.table.get(CART)!).sidecarsMayStay;
   await world.settle();
   assert.equal(mayStay(), undefined);
   world.api.put(ENTRIES, {

@@ -35,7 +35,7 @@ function takeWrites(world: World): readonly string[] {
 }
 
 function warningsOf(world: World): string {
-  return world.kubernetes
+  return world.kubernetes.reports
     .warnings()
     .map(({ message }) => message)
     .join();
@@ -50,7 +50,7 @@ test("ServiceEntryController has no request, cache or queue unless it is enabled
   world.setExport(IN_WEST);
   await world.settle();
   assert.ok(requested.has(SLICES) && !requested.has(ENTRIES));
-  assert.doesNotMatch(JSON.stringify(world.kubernetes.status()), /serviceentries/i);
+  assert.doesNotMatch(JSON.stringify(world.kubernetes.reports.status()), /serviceentries/i);
 });
 
 test("ServiceEntryController creates a ServiceEntry, updates it in a failover, and deletes it with the import", async () => {

@@ -23,7 +23,7 @@ function mirrored(addresses: readonly string[]): Json {
 }
 
 function reportsOf(world: World): readonly string[] {
-  return world.kubernetes
+  return world.kubernetes.reports
     .warnings()
     .flatMap(({ reason, message }) => (reason === "LeftoverEndpoints" ? message : []));
 }

@@ -318,7 +318,7 @@ test("ExportStatusController does not write former conditions to a new ServiceEx
     o.status = { conditions: [] };
   });
   await world.settle();
-  assert.equal(world.kubernetes.status().writes.get(`patch ${EXPORTS}/status 409`), 1);
+  assert.equal(world.kubernetes.reports.status().writes.get(`patch ${EXPORTS}/status 409`), 1);
   assert.equal(conditionsOf(world)[1], "Ready=True/Exported");
 });
 

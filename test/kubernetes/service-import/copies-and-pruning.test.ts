@@ -51,7 +51,7 @@ test("ServiceImportController deletes the copies of an import in another namespa
   await world.settle(5_000);
   assert.deepEqual(keysInStaging(world), []);
   assert.deepEqual(world.derived, original);
-  assert.deepEqual(world.kubernetes.warnings(), []);
+  assert.deepEqual(world.kubernetes.reports.warnings(), []);
 });
 
 test("ForeignDeletions does not report the original when its copy is deleted", async () => {
@@ -59,7 +59,7 @@ test("ForeignDeletions does not report the original when its copy is deleted", a
   restoreBackup(world);
   world.api.remove("services", COPIED_DERIVED);
   await world.settle(5_000);
-  assert.deepEqual(world.kubernetes.warnings(), []);
+  assert.deepEqual(world.kubernetes.reports.warnings(), []);
 });
 
 for (const type of ["ClusterSetIP", "Headless"] as const) {

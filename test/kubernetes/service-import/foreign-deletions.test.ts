@@ -11,9 +11,12 @@ test("ForeignDeletions reports a derived Service that another client deleted, fo
   await world.settle();
   world.api.remove("services", DERIVED);
   await world.settle(5_000);
-  assert.match(world.kubernetes.warnings()[0]?.message ?? "", /^Another client deleted Service derived-/);
+  assert.match(
+    world.kubernetes.reports.warnings()[0]?.message ?? "",
+    /^Another client deleted Service derived-/,
+  );
   await world.settle(600_000);
-  assert.deepEqual(world.kubernetes.warnings(), []);
+  assert.deepEqual(world.kubernetes.reports.warnings(), []);
 });
 
 test("ForeignDeletions ignores deletions by the daemon, and those of a namespace", async () => {
@@ -27,5 +30,5 @@ test("ForeignDeletions ignores deletions by the daemon, and those of a namespace
   await world.settle(5_000);
   world.api.put("namespaces", { metadata: { name: "shop" } });
   await world.settle(5_000);
-  assert.deepEqual(world.kubernetes.warnings(), []);
+  assert.deepEqual(world.kubernetes.reports.warnings(), []);
 });

@@ -31,12 +31,15 @@ for (const resource of [SLICES, IMPORTS, "services"])
       assert.equal(fields(items(fields(object?.spec).ports)[0]).port, 81);
     assert.deepEqual(fields(world.api.get(resource, key)?.metadata).finalizers, [FINALIZER]);
     await world.restart();
-    assert.match(world.kubernetes.warnings()[0]!.message, /the finalizer example.com\/backup holds it/);
+    assert.match(
+      world.kubernetes.reports.warnings()[0]!.message,
+      /the finalizer example.com\/backup holds it/,
+    );
     world.api.setFinalizers(resource, key, []);
     await world.settle(5_000);
     assert.notEqual(world.api.get(resource, key), undefined);
     assert.deepEqual([addressesOf(world.slices()), ipsOf(world)], [["10.2.0.8"], ips]);
-    assert.doesNotMatch(JSON.stringify(world.kubernetes.warnings()), /finalizer/);
+    assert.doesNotMatch(JSON.stringify(world.kubernetes.reports.warnings()), /finalizer/);
   });
 
 test("a held slice of an ended export is emptied, restores nothing, and is used again for a new export", async () => {
@@ -79,7 +82,7 @@ for (const verbs of [["create", "update"], ["create"]])
     await world.settle(60_000);
     assert.deepEqual(serviceWrites(world), ["create", "update"]);
     assert.equal(fields(world.derived?.spec).trafficDistribution, "PreferClose");
-    assert.deepEqual(world.kubernetes.warnings(), []);
+    assert.deepEqual(world.kubernetes.reports.warnings(), []);
     world.setExport(makeState(WEST, { trafficDistribution: "PreferSameNode" }, WEST_CART.endpoints));
     await world.settle();
     assert.equal(fields(world.derived?.spec).trafficDistribution, "PreferSameNode");

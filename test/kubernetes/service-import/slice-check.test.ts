@@ -19,7 +19,7 @@ async function importing(endpoints: readonly Endpoint[] = PODS): Promise<World> 
 }
 
 function reportOf(world: World): string {
-  const warnings = world.kubernetes.warnings().filter(({ object }) => object === "shop/cart");
+  const warnings = world.kubernetes.reports.warnings().filter(({ object }) => object === "shop/cart");
   return warnings.map(({ reason, message }) => `${reason}: ${message}`).join("\n");
 }
 

@@ -22,7 +22,7 @@ test("a failed write of a Service is not repeated after the Lease has lapsed, an
     api.fault = ({ resource, verb }) =>
       resource === "services" && verb === "create" ? status(500, "InternalError", "webhook down") : undefined;
   });
-  const countRuns = () => world.kubernetes.status().queues.reduce((sum, { runs }) => sum + runs, 0);
+  const countRuns = () => world.kubernetes.reports.status().queues.reduce((sum, { runs }) => sum + runs, 0);
   world.isLeader = false;
   await world.settle(AT_REST_MS);
   const before = countRuns();

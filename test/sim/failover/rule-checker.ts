@@ -267,7 +267,7 @@ export class RuleChecker {
       );
     checkReadsChosen(cart, this.#scene.cluster.readyBackends(CART));
     assert.equal(
-      daemon.kubernetes.importFacts(cart).drainedInUse,
+      daemon.kubernetes.reports.importFacts(cart).drainedInUse,
       undefined,
       "each drain is reported as done",
     );

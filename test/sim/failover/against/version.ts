@@ -58,7 +58,8 @@ export async function loadVersion(folder = ROOT): Promise<Version> {
           self: { ...healthy.self, pause: pipeline.resolver.pause },
           members: pipeline.members(),
           ...(nodeChecks && { nodes: nodeChecks.states }),
-          clusterWarnings: [...kubernetes.warnings(), ...pipeline.warnings()],
+          // Up to 0.14.0, `Kubernetes` itself has the methods of `reports`.
+          clusterWarnings: [...(kubernetes.reports ?? kubernetes).warnings(), ...pipeline.warnings()],
           nowMs,
         },
         [...table.values()].flatMap((each) =>

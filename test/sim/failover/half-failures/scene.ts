@@ -180,7 +180,7 @@ export function warningsOf({ daemon }: SceneReplica): readonly string[] {
 
 /** The messages of the problem `WatchUnreliable`. */
 export function faultsOf({ daemon }: SceneReplica): string {
-  return daemon.kubernetes
+  return daemon.kubernetes.reports
     .status()
     .kinds.flatMap(({ stats }) => stats.fault?.message ?? [])
     .join("\n");

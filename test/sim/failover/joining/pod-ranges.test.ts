@@ -202,7 +202,9 @@ for (const [code, problem] of [
     await scene.restart();
     assert.ok(scene.clock.now() - startMs < 5_000);
     await scene.run(30);
-    const kind = scene.leader.kubernetes.status().kinds.find((each) => each.kind.startsWith("ciliumnodes"));
+    const kind = scene.leader.kubernetes.reports
+      .status()
+      .kinds.find((each) => each.kind.startsWith("ciliumnodes"));
     assert.equal(kind?.state, problem);
     assert.deepEqual(scene.reached, [OTHER_APPLICATION]);
     api.fault = () => undefined;

@@ -105,7 +105,7 @@ for (const [result, response] of Object.entries({ fail: TIMEOUT, "are refused": 
       await scene.passTime(SECOND_MS);
       scene.expectReached([]);
       const { kubernetes, table } = scene.daemon!;
-      assert.equal(kubernetes.termProgress(table.get(CART)!).applied, false);
+      assert.equal(kubernetes.reports.termProgress(table.get(CART)!).applied, false);
       scene.cluster.api.fault = () => undefined;
       await scene.passTime(RETRIED_MS);
       scene.expectReached([NORTH_POD]);

@@ -128,8 +128,8 @@ export class SlowWorld implements AsyncDisposable {
     );
     const isDrained = imported.clusters.some(({ eligibility }) => eligibility?.kind === "draining");
     const isReportedDone = isPromoted
-      ? daemon!.kubernetes.termProgress(imported).applied
-      : isDrained && daemon!.kubernetes.importFacts(imported).drainedInUse === undefined;
+      ? daemon!.kubernetes.reports.termProgress(imported).applied
+      : isDrained && daemon!.kubernetes.reports.importFacts(imported).drainedInUse === undefined;
     this.#expect(
       "a drain or promotion that is reported as done is done",
       !isReportedDone || local.length === 0,

@@ -122,16 +122,16 @@ for (const fate of [SLOW, LATE]) {
     scene.setPromoted(true);
     await scene.passTime(2_000);
     assert.match(
-      importProblems(kubernetes.importFacts(scene.imported))[0]!.message,
+      importProblems(kubernetes.reports.importFacts(scene.imported))[0]!.message,
       /west is only their reserve/,
     );
-    assert.partialDeepStrictEqual(kubernetes.termProgress(scene.imported), {
+    assert.partialDeepStrictEqual(kubernetes.reports.termProgress(scene.imported), {
       applied: false,
       waitsForLocalPods: true,
     });
     await scene.passTime(10_000);
     assert.deepEqual(traffic, [EAST, WEST]);
-    assert.equal(kubernetes.termProgress(scene.imported).applied, true);
+    assert.equal(kubernetes.reports.termProgress(scene.imported).applied, true);
   });
 
   test(`a port keeps its pods if its rename is undone (the write ${fate.result === "late" ? "times out" : "is slow"})`, async () => {
