@@ -73,6 +73,9 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
  */
 const MUTUAL_TYPE_IMPORTS = /^gossip\/(?!context$)/;
 
+/** Sub-folders that have folders of their own, among which any import is allowed. */
+const NESTED = ["resolve/report"];
+
 /** Libraries that only some folders of the daemon may import. */
 const LIBRARY_OWNERS = {
   "@bufbuild/protobuf": ["wire", "xds", "health"],
@@ -157,12 +160,16 @@ function restrictFolder(folder: string): OxlintOverride[] {
   const subfolders = SUBFOLDERS[folder] ?? [];
   return [
     restrictImports(`${folder}/**`, forbidden),
-    ...subfolders.map((subfolder, at) => {
+    ...subfolders.flatMap((subfolder, at) => {
       const notBelow = [...subfolders.slice(0, at).map((name) => `${name}/`), "[^/]+$"];
       const message = `src/${folder}/${subfolder} may import only from sub-folders after it: see SUBFOLDERS in src/import-order.ts.`;
       const allowTypeImports = MUTUAL_TYPE_IMPORTS.test(`${folder}/${subfolder}`);
-      const order = { regex: `^\\.\\./(${notBelow.join("|")})`, message, allowTypeImports };
-      return restrictImports(`${folder}/${subfolder}/**`, [...forbidden, order]);
+      const restrict = (files: string, depth: number) =>
+        restrictImports(`${folder}/${subfolder}/${files}`, [
+          ...forbidden,
+          { regex: `^(\\.\\./){${depth}}(${notBelow.join("|")})`, message, allowTypeImports },
+        ]);
+      return [restrict("**", 1), ...(NESTED.includes(`${folder}/${subfolder}`) ? [restrict("*/**", 2)] : [])];
     }),
   ];
 }

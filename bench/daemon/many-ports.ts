@@ -4,7 +4,7 @@ import type { Port, ServiceType } from "../../src/model/record.ts";
 import { findFailure } from "../../src/resolve/moves/faults.ts";
 import { NO_LOSSES, updateLosses } from "../../src/resolve/moves/losses.ts";
 import { findShift } from "../../src/resolve/moves/traffic-shift.ts";
-import { explain } from "../../src/resolve/report/explain.ts";
+import { explain } from "../../src/resolve/report/explain/explain.ts";
 import { Packer } from "../../src/resolve/table/compact-endpoints.ts";
 import { InProcess } from "../../test/dns/in-process.ts";
 import { CART, EAST, makeEndpoint, makeState, resolve, WEST } from "../../test/resolve/builders.ts";

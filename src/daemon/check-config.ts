@@ -6,7 +6,7 @@ import { credentialFileProblems } from "../kubernetes/client/credential-files.ts
 import { type Account, findAccount } from "../kubernetes/client/kubeconfig.ts";
 import { DaemonError } from "../model/errors.ts";
 import type { ClusterId } from "../model/names.ts";
-import { warningsForRules } from "../resolve/report/policy-warnings.ts";
+import { warningsForRules } from "../resolve/report/policy/policy-warnings.ts";
 import { connect, openCredentials } from "./start/open-cluster.ts";
 
 /**

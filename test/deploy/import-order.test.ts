@@ -17,6 +17,8 @@ const FORBIDDEN = {
   "problems/b.ts": "../http/server.ts",
   "resolve/report/a.ts": `../${ELIGIBILITY}`,
   "resolve/report/b.ts": "../outputs/plan-slices.ts",
+  "resolve/report/explain/a.ts": `../../${ELIGIBILITY}`,
+  "resolve/report/explain/b.ts": "../../moves/causes.ts",
   "resolve/selection/b.ts": "../forecast/load.ts",
   "resolve/forecast/a.ts": `../${ELIGIBILITY}`,
   "resolve/a.ts": "./report/explain.ts",
@@ -27,6 +29,7 @@ const FORBIDDEN = {
 const ALLOWED = {
   "cli/b.ts": "../resolve/traffic/routes.ts",
   "resolve/report/c.ts": "../traffic/routes.ts",
+  "resolve/report/explain/c.ts": "../traffic.ts",
   "resolve/traffic/a.ts": `../${ELIGIBILITY}`,
 };
 

@@ -5,7 +5,7 @@ import { DEFAULT_RULES, type FailoverRules } from "../../src/model/failover.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import { type ClusterId, parseServiceName } from "../../src/model/names.ts";
 import type { Endpoint } from "../../src/model/record.ts";
-import { explain } from "../../src/resolve/report/explain.ts";
+import { explain } from "../../src/resolve/report/explain/explain.ts";
 import { routesOf } from "../../src/resolve/traffic/routes.ts";
 import { sharesOf } from "../../src/resolve/traffic/shares.ts";
 import {

@@ -4,8 +4,8 @@ import dnsPacket from "dns-packet";
 import type { FailoverRules } from "../../src/model/failover.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { Endpoint } from "../../src/model/record.ts";
-import { explain } from "../../src/resolve/report/explain.ts";
-import { warningsForOptions } from "../../src/resolve/report/policy-warnings.ts";
+import { explain } from "../../src/resolve/report/explain/explain.ts";
+import { warningsForOptions } from "../../src/resolve/report/policy/policy-warnings.ts";
 import { trafficOf } from "../../src/resolve/report/traffic.ts";
 import {
   EAST,

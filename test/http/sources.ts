@@ -1,6 +1,6 @@
 import { type HttpSources, serveHttp } from "../../src/http/server.ts";
 import type { Upstream } from "../../src/http/ui/views.ts";
-import { explain } from "../../src/resolve/report/explain.ts";
+import { explain } from "../../src/resolve/report/explain/explain.ts";
 import { httpGet } from "../../src/runtime/http-get.ts";
 import { CART, EAST, makeEndpoint, makeState, resolve } from "../resolve/builders.ts";
 import { facts } from "./facts.ts";

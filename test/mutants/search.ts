@@ -6,7 +6,7 @@ import type { Failure, ProjectCopy, Selection } from "./project-copy.ts";
 
 /** The code that is mutated, with the quick tests that notice most of its mutants. */
 export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
-  "src/cli/install/*.ts": ["cli/install/!(install|install-plan)", "cli/install/install{-plan,}"],
+  "src/cli/install/**/*.ts": ["cli/install/!(install|install-plan)", "cli/install/install{-plan,}"],
   // A fault in `process-tree.ts` could end other processes, or delete another folder.
   "src/cli/transport/!(process-tree).ts": ["cli/transport/*", "cli/{kubectl,common/daemon-client}"],
   "src/daemon/*.ts": ["daemon/!(idle-gc)"],

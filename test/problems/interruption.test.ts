@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pathProblems } from "../../src/problems/path-problems.ts";
-import { explain } from "../../src/resolve/report/explain.ts";
-import { explanationText } from "../../src/resolve/report/explain-text.ts";
+import { explain } from "../../src/resolve/report/explain/explain.ts";
+import { explanationText } from "../../src/resolve/report/explain/explain-text.ts";
 import { timeText } from "../../src/runtime/format-time.ts";
 import { expectCommand } from "../cli/common/expect-command.ts";
 import { fakeCluster } from "../cli/common/fake-cluster.ts";

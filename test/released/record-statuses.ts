@@ -10,7 +10,7 @@ import type { DemoPlace } from "../../src/demo/clusters.ts";
 import type { Demo } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { untilDaemonsReady } from "../../src/demo/ready.ts";
-import { explain } from "../../src/resolve/report/explain.ts";
+import { explain } from "../../src/resolve/report/explain/explain.ts";
 import { expectCommand } from "../cli/common/expect-command.ts";
 import { findKubectl } from "../clients/kubectl.ts";
 import { exportService, status } from "../daemon/demo-clusters.ts";

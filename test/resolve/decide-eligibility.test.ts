@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Finding, FindingsOf } from "../../src/model/health.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import { importProblems } from "../../src/problems/service-problems.ts";
-import { explain } from "../../src/resolve/report/explain.ts";
+import { explain } from "../../src/resolve/report/explain/explain.ts";
 import {
   HTTP,
   makeEndpoint,

@@ -8,8 +8,8 @@ import type { ServiceExportState, ServiceRecord } from "../../src/model/record.t
 import { importProblems } from "../../src/problems/service-problems.ts";
 import { attachImport } from "../../src/resolve/attach/attach-import.ts";
 import { consequenceOf } from "../../src/resolve/forecast/loss-forecast.ts";
-import { explain } from "../../src/resolve/report/explain.ts";
-import { explanationText } from "../../src/resolve/report/explain-text.ts";
+import { explain } from "../../src/resolve/report/explain/explain.ts";
+import { explanationText } from "../../src/resolve/report/explain/explain-text.ts";
 import {
   listKnownNames,
   locateLosses,
@@ -17,7 +17,7 @@ import {
   unknownLoss,
   warningsForLosses,
 } from "../../src/resolve/report/losses.ts";
-import { reportPolicy } from "../../src/resolve/report/policy-status.ts";
+import { reportPolicy } from "../../src/resolve/report/policy/policy-status.ts";
 import { reportAttachment } from "../../src/resolve/report/report-attachment.ts";
 import { trafficOf } from "../../src/resolve/report/traffic.ts";
 import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts";

@@ -5,7 +5,7 @@ import { portsIn } from "../../src/dns/table/name-answers.ts";
 import type { ProbeRules } from "../../src/model/failover.ts";
 import type { Endpoint } from "../../src/model/record.ts";
 import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
-import { explain } from "../../src/resolve/report/explain.ts";
+import { explain } from "../../src/resolve/report/explain/explain.ts";
 import { Packer } from "../../src/resolve/table/compact-endpoints.ts";
 import { hasLosses } from "../../src/resolve/table/lost-endpoints.ts";
 import { makeContext, makeEndpoint, makeState, resolve, WEST, wishes } from "./builders.ts";

@@ -4,7 +4,7 @@ import { Server, ServerCredentials, type sendUnaryData } from "@grpc/grpc-js";
 import type { DemoPorts } from "../../src/demo/clusters.ts";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import type { ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
-import type { Explanation } from "../../src/resolve/report/explain.ts";
+import type { Explanation } from "../../src/resolve/report/explain/explain.ts";
 import { exportService, openDemoClusters, status } from "../daemon/demo-clusters.ts";
 import { MEMBERS, SLICES } from "../daemon/kinds.ts";
 import { eventually } from "../support/eventually.ts";

@@ -1,7 +1,7 @@
 /** What `explain` says about the name of a pod below a Service with the mode `all-pods`. */
 import { byText, namespaceOf } from "../../model/names.ts";
 import { addressLabel } from "../../model/network/address.ts";
-import { findNamedPod } from "../../resolve/report/named-pods.ts";
+import { findNamedPod } from "../../resolve/report/explain/named-pods.ts";
 import { isForbidden } from "../../setup/api-error.ts";
 import { listText } from "../../text/printable.ts";
 import { type ClientName, formatName } from "../common/client-name.ts";

@@ -1,7 +1,7 @@
 /** Judges what the daemons report after `promote` has written its term. */
 import { namesText } from "../../problems/incident-text.ts";
 import { waitingPrimaryText } from "../../problems/unwritten-text.ts";
-import type { Explanation } from "../../resolve/report/explain.ts";
+import type { Explanation } from "../../resolve/report/explain/explain.ts";
 import { followingClients } from "../../resolve/report/term-report.ts";
 import type { Health } from "../common/health.ts";
 import { hasContact, type PromotionPlan, type Site } from "./promotion-plan.ts";

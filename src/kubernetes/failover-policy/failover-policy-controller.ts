@@ -2,8 +2,12 @@ import { isDeepStrictEqual } from "node:util";
 import type { FailoverPolicy } from "../../model/failover.ts";
 import { byText, isClusterId, nameOf, type ServiceName } from "../../model/names.ts";
 import { selectorText } from "../../model/selector.ts";
-import { type PolicyReport, reportPolicy, type ServiceReport } from "../../resolve/report/policy-status.ts";
-import type { PolicyMember } from "../../resolve/report/policy-warnings.ts";
+import {
+  type PolicyReport,
+  reportPolicy,
+  type ServiceReport,
+} from "../../resolve/report/policy/policy-status.ts";
+import type { PolicyMember } from "../../resolve/report/policy/policy-warnings.ts";
 import { percent } from "../../resolve/traffic/failover-text.ts";
 import type { JsonObject } from "../../text/json.ts";
 import { fields, isSameJson, items, text, textOrNone } from "../../text/json.ts";

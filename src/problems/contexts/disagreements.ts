@@ -4,7 +4,7 @@
  */
 
 import { isMember, isOutOfContact } from "../../model/member.ts";
-import type { PolicyChoice } from "../../resolve/report/policy-choice.ts";
+import type { PolicyChoice } from "../../resolve/report/policy/policy-choice.ts";
 import { listText } from "../../text/printable.ts";
 import { clustersetKey, type IdentifiedContext } from "../duplicate-ids.ts";
 import { type NewestPromotion, type Problem, problemOf } from "../problem.ts";

@@ -12,7 +12,7 @@ import {
 import type { ExportFacts, ImportFacts, StatusFacts } from "../../../src/problems/facts.ts";
 import type { OutsideFacts } from "../../../src/problems/outside-problems.ts";
 import { attachedObject } from "../../../src/resolve/report/attachment-report.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 import { change, documentOf } from "../../history/builders.ts";
 import { NOW_MS } from "../../http/facts.ts";
 import { serveSources } from "../../http/sources.ts";

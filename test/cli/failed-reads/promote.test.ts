@@ -5,7 +5,7 @@ import { DaemonClient } from "../../../src/cli/common/daemon-client.ts";
 import { Session } from "../../../src/cli/common/session.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
 import { type Promotion, parseTermClaim } from "../../../src/model/term.ts";
-import { type Explanation, explain } from "../../../src/resolve/report/explain.ts";
+import { type Explanation, explain } from "../../../src/resolve/report/explain/explain.ts";
 import { EAST, makeEndpoint, makeState, resolve, WEST } from "../../resolve/builders.ts";
 import { following, promotionOf } from "../../resolve/term-builders.ts";
 import { expectCommand } from "../common/expect-command.ts";

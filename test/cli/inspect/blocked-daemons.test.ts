@@ -7,7 +7,7 @@ import { buildStatus } from "../../../src/http/status/status.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import type { NeverConnectedFacts, StatusFacts } from "../../../src/problems/facts.ts";
 import { describeWriteOutage } from "../../../src/problems/unwritten-text.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 import { facts, member, NOW_MS } from "../../http/facts.ts";
 import { CART, EAST, makeEndpoint, makeState, resolve, silentFor, WEST } from "../../resolve/builders.ts";
 import { expectCommand } from "../common/expect-command.ts";

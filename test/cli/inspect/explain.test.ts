@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { StatusFacts } from "../../../src/problems/facts.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 import { facts } from "../../http/facts.ts";
 import { EAST, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
 import { expectCommand } from "../common/expect-command.ts";

@@ -7,7 +7,7 @@ import type { PeerState } from "../../../src/model/member.ts";
 import { notChecked, type PathView } from "../../../src/model/path.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import type { StatusFacts } from "../../../src/problems/facts.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 import { facts, member } from "../../http/facts.ts";
 import { CART, EAST, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
 import { expectCommand } from "../common/expect-command.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { choosePolicy } from "../../../src/cli/install/admission-policy.ts";
+import { choosePolicy } from "../../../src/cli/install/objects/admission-policy.ts";
 
 const [NEW, UPGRADE, REQUESTED] = [
   { isNew: true, isRequested: false },

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readPolicyState } from "../../../src/cli/install/admission-policy.ts";
 import { readInstallation } from "../../../src/cli/install/installation.ts";
+import { readPolicyState } from "../../../src/cli/install/objects/admission-policy.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
 import { FORBIDDEN, NOT_FOUND } from "../common/fake-api.ts";
 import { MemoryCluster } from "./memory-cluster.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DaemonClient } from "../../../src/cli/common/daemon-client.ts";
-import { readExpectedAddresses } from "../../../src/cli/install/published-identity.ts";
+import { readExpectedAddresses } from "../../../src/cli/install/identity/published-identity.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
 import { STATUS_URLS_ANNOTATION } from "../../../src/demo/cli-annotations.ts";
 import { FORBIDDEN, NOT_FOUND } from "../common/fake-api.ts";

@@ -5,14 +5,17 @@ import { Document } from "yaml";
 import type { DaemonClient } from "../../../src/cli/common/daemon-client.ts";
 import { Printer } from "../../../src/cli/common/printer.ts";
 import { Session, type SessionOptions } from "../../../src/cli/common/session.ts";
-import { chooseClusterId } from "../../../src/cli/install/cluster-id.ts";
-import { applyServiceOptions, type GossipServiceOptions } from "../../../src/cli/install/gossip-service.ts";
+import { chooseClusterId } from "../../../src/cli/install/identity/cluster-id.ts";
 import type { Installation } from "../../../src/cli/install/installation.ts";
-import { loadBalancerLines } from "../../../src/cli/install/load-balancer.ts";
 import { forecastLoss } from "../../../src/cli/install/loss-forecast.ts";
-import { findPullSecretFault, parsePullSecret } from "../../../src/cli/install/pull-secret.ts";
+import {
+  applyServiceOptions,
+  type GossipServiceOptions,
+} from "../../../src/cli/install/objects/gossip-service.ts";
+import { loadBalancerLines } from "../../../src/cli/install/objects/load-balancer.ts";
+import { findPullSecretFault, parsePullSecret } from "../../../src/cli/install/objects/pull-secret.ts";
+import { findSharedCrds } from "../../../src/cli/install/objects/shared-crds.ts";
 import { leftLines } from "../../../src/cli/install/rejoin.ts";
-import { findSharedCrds } from "../../../src/cli/install/shared-crds.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import type { Member } from "../../../src/setup/members.ts";
 import { FIELD_MANAGER } from "../../../src/setup/object-api.ts";

@@ -5,7 +5,7 @@ import { type TestContext, test } from "node:test";
 import timers from "node:timers/promises";
 import { planInstallation } from "../../../src/cli/install/install-plan.ts";
 import { readInstallation } from "../../../src/cli/install/installation.ts";
-import { lostNameLines } from "../../../src/cli/install/lost-names.ts";
+import { lostNameLines } from "../../../src/cli/install/uninstall/lost-names.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
 import {
   ADMISSION_POLICY_FILE,

@@ -43,9 +43,18 @@ test("manifests --image leaves no placeholder, and --only divides the output", a
   assert.equal(`${await print("--only=crds")}---\n${await print("--only=daemon")}`, all);
 });
 
+const FOLDERS: Readonly<Record<string, string>> = {
+  certificate: "certificates",
+  "rotate-ca": "certificates",
+  identity: "identity",
+  uninstall: "uninstall",
+};
+
 for (const name of ["certificate", "identity", "install", "manifests", "rotate-ca", "uninstall"])
   test(`the help of ${name} shows each option, with a value if it takes one`, async () => {
-    const { help, options }: Command = (await import(`../../../src/cli/install/${name}.ts`)).command;
+    const { help, options }: Command = (
+      await import(`../../../src/cli/install/${FOLDERS[name] ?? "."}/${name}.ts`)
+    ).command;
     for (const [option, { type, completion }] of Object.entries(options)) {
       const [line, value] = new RegExp(`^  (?:-\\w, )?--${option} (\\S*)`, "m").exec(help) ?? [];
       assert.ok(line, option);

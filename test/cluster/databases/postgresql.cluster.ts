@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { parseAllDocuments } from "yaml";
 import { STATUS_URLS_ANNOTATION } from "../../../src/demo/cli-annotations.ts";
-import type { Explanation } from "../../../src/resolve/report/explain.ts";
+import type { Explanation } from "../../../src/resolve/report/explain/explain.ts";
 import { commandsOf } from "../../clients/documents.ts";
 import { readManual } from "../../clients/install/manual.ts";
 import { run } from "../commands.ts";

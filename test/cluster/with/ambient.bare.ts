@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { Explanation } from "../../../src/resolve/report/explain.ts";
+import type { Explanation } from "../../../src/resolve/report/explain/explain.ts";
 import { Shell } from "../install/user.ts";
 import { log } from "../log.ts";
 import { buildProgram } from "../programs/build.ts";

@@ -7,7 +7,7 @@ import type { ProbeRules } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { type ClusterId, serviceName } from "../../../src/model/names.ts";
 import { desiredImport } from "../../../src/resolve/outputs/desired-import-and-service.ts";
-import { serviceText } from "../../../src/resolve/report/policy-status.ts";
+import { serviceText } from "../../../src/resolve/report/policy/policy-status.ts";
 import { Table } from "../../../src/resolve/table/table.ts";
 import {
   atDefaultPort,

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FailoverRules } from "../../../src/model/failover.ts";
 import { importProblems } from "../../../src/problems/service-problems.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 import { EAST } from "../../resolve/builders.ts";
 import { countInUse, ReturningService } from "./return-fixture.ts";
 

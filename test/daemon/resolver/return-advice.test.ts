@@ -4,7 +4,7 @@ import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { parseServiceName, type ServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import { type Attachment, attachImport } from "../../../src/resolve/attach/attach-import.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
 import { CART, EAST } from "../../resolve/builders.ts";
 import { ReturningService } from "./return-fixture.ts";

@@ -4,7 +4,7 @@ import type { ClusterId } from "../../../src/model/names.ts";
 import type { Endpoint, ServiceExportState } from "../../../src/model/record.ts";
 import { OUTSIDE_ANNOTATION } from "../../../src/model/well-known-labels.ts";
 import { prioritizeEndpoints } from "../../../src/resolve/outputs/endpoint-priorities.ts";
-import { reportPolicy } from "../../../src/resolve/report/policy-status.ts";
+import { reportPolicy } from "../../../src/resolve/report/policy/policy-status.ts";
 import { withExternalEndpoints } from "../../../src/resolve/selection/cross-network.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, NORTH, WEST, wishes } from "../../resolve/builders.ts";
 import { findTargets, planReachable } from "../../resolve/reach.ts";

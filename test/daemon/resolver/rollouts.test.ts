@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterId } from "../../../src/model/names.ts";
-import { reportPolicy } from "../../../src/resolve/report/policy-status.ts";
+import { reportPolicy } from "../../../src/resolve/report/policy/policy-status.ts";
 import { CART, EAST, makeEndpoint, makeState, WEST, wishes } from "../../resolve/builders.ts";
 import { Fixture } from "./resolver-fixture.ts";
 

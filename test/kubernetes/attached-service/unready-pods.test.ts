@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseServiceName } from "../../../src/model/names.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 import type { JsonObject } from "../../../src/text/json.ts";
 import { NORTH, WEST } from "../../resolve/builders.ts";
 import type { World } from "../world.ts";

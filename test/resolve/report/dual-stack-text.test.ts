@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { explain } from "../../../src/resolve/report/explain.ts";
-import { explanationText } from "../../../src/resolve/report/explain-text.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
+import { explanationText } from "../../../src/resolve/report/explain/explain-text.ts";
 import { makeEndpoint, makeState, resolve, WEST } from "../builders.ts";
 
 function textWith(isIpv6Ready: boolean): string {

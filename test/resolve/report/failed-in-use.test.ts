@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 import { findFailedInUse } from "../../../src/resolve/report/failed-in-use.ts";
 import { atDefaultPort, EAST, HTTP, makeEndpoint, makeState, resolve, WEST, wishes } from "../builders.ts";
 

@@ -20,7 +20,7 @@ import type { Problem } from "../../../src/problems/problem.ts";
 import { listRows } from "../../../src/resolve/forecast/forecast-text.ts";
 import { attachedObject } from "../../../src/resolve/report/attachment-report.ts";
 import { importedEndpointsCondition } from "../../../src/resolve/report/endpoints-condition.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 import { partsOf, routesOf } from "../../../src/resolve/traffic/routes.ts";
 import { apiWith } from "../../cli/common/fake-api.ts";
 import * as fc from "../../support/fast-check.ts";

@@ -11,7 +11,7 @@ import {
   warningsForProbe,
   warningsForRules,
   warningsForTiers,
-} from "../../../src/resolve/report/policy-warnings.ts";
+} from "../../../src/resolve/report/policy/policy-warnings.ts";
 import { nearnessOf } from "../../../src/resolve/selection/locality.ts";
 import { findTier, tierText } from "../../../src/resolve/selection/tier-order.ts";
 import * as fc from "../../support/fast-check.ts";

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { importProblems } from "../../../src/problems/service-problems.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
-import { explanationText } from "../../../src/resolve/report/explain-text.ts";
-import { publicAddressWarning } from "../../../src/resolve/report/public-address.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
+import { explanationText } from "../../../src/resolve/report/explain/explain-text.ts";
+import { publicAddressWarning } from "../../../src/resolve/report/warnings/public-address.ts";
 import { EAST, makeEndpoint, makeState, resolve, WEST } from "../builders.ts";
 
 function importedFrom(cluster: ClusterId, address: string, ready = true) {

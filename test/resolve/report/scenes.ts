@@ -12,9 +12,9 @@ import { type Forecast, forecastOf } from "../../../src/resolve/forecast/forecas
 import { LossPredictor } from "../../../src/resolve/forecast/loss-predictor.ts";
 import { type AttachmentReport, attachedObject } from "../../../src/resolve/report/attachment-report.ts";
 import { importedEndpointsCondition } from "../../../src/resolve/report/endpoints-condition.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 import { type Loss, locateLosses } from "../../../src/resolve/report/losses.ts";
-import { type PolicyReport, reportPolicy } from "../../../src/resolve/report/policy-status.ts";
+import { type PolicyReport, reportPolicy } from "../../../src/resolve/report/policy/policy-status.ts";
 import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
 import { type ResolveInput, resolveService } from "../../../src/resolve/resolve.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";

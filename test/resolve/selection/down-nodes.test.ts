@@ -6,8 +6,8 @@ import type { Endpoint } from "../../../src/model/record.ts";
 import { importProblems } from "../../../src/problems/service-problems.ts";
 import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { endpointsCondition } from "../../../src/resolve/report/endpoints-condition.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
-import { explanationText } from "../../../src/resolve/report/explain-text.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
+import { explanationText } from "../../../src/resolve/report/explain/explain-text.ts";
 import { withReachableEndpoints } from "../../../src/resolve/selection/cross-network.ts";
 import {
   HTTP,

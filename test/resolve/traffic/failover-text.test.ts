@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Port } from "../../../src/model/record.ts";
 import { endpointsCondition } from "../../../src/resolve/report/endpoints-condition.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
-import { explanationText } from "../../../src/resolve/report/explain-text.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
+import { explanationText } from "../../../src/resolve/report/explain/explain-text.ts";
 import { EAST, HTTP, makeEndpoint, makeState, resolve, WEST, wishes } from "../builders.ts";
 
 const ADMIN = { name: "admin", protocol: "TCP", port: 82 } as const;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { familyOf } from "../../../src/model/network/address.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 
 // Compares the ready backends that a data plane reads with the addresses that `/explain` calls chosen.
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { compare } from "../../../src/resolve/forecast/consequence.ts";
 import type { AttachmentReport } from "../../../src/resolve/report/attachment-report.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain/explain.ts";
 import { trafficOf } from "../../../src/resolve/report/traffic.ts";
 import { type Split, splitText } from "../../../src/resolve/traffic/shares.ts";
 import { type Client, familyOf, listClients, type Outputs } from "./judge/clients.ts";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
 import { ATTACH_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
 import { withShortage } from "../../../../src/resolve/forecast/consequence.ts";
-import { explain } from "../../../../src/resolve/report/explain.ts";
+import { explain } from "../../../../src/resolve/report/explain/explain.ts";
 import { addressesOf, among } from "../../../health/world.ts";
 import { SLICES } from "../../../kubernetes/world.ts";
 import { CART, EAST, HTTP, WEST } from "../../../resolve/builders.ts";

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { NodeChecks } from "../../../../src/daemon/pipeline/node-checks.ts";
 import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
 import type { HostPort } from "../../../../src/model/network/host-port.ts";
-import { explain } from "../../../../src/resolve/report/explain.ts";
+import { explain } from "../../../../src/resolve/report/explain/explain.ts";
 import { expectCommand } from "../../../cli/common/expect-command.ts";
 import { type FakeCluster, fakeCluster } from "../../../cli/common/fake-cluster.ts";
 import { RecordingCluster } from "../../../daemon/history/recording-cluster.ts";

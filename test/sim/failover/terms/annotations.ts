@@ -1,6 +1,6 @@
 import { planPromotion } from "../../../../src/cli/move-traffic/promotion-plan.ts";
 import type { ClusterId, ServiceName } from "../../../../src/model/names.ts";
-import type { Explanation } from "../../../../src/resolve/report/explain.ts";
+import type { Explanation } from "../../../../src/resolve/report/explain/explain.ts";
 
 /** What `promote --force` would do to the exports. The value undefined removes the annotation. */
 export interface Annotations {
