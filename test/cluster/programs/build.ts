@@ -220,8 +220,10 @@ async function compileKubernetes(version: string, into: string, signal: AbortSig
     throw new HarnessError(`Kubernetes ${version} can be built only as a whole version, such as 1.33.4.`);
   const module = mkdtempSync(join(tmpdir(), "causeway-kubernetes-"));
   try {
-    const pinned = readFileSync(join(PROGRAMS_MODULE, "go.mod"), "utf8");
-    const replaced = [...pinned.matchAll(/^\t(k8s\.io\/\S+) => /gm)].map(([, name]) => name);
+    // Kubernetes requires its staging modules as v0.0.0, and each version can have others.
+    const source = await downloadModule(`k8s.io/kubernetes@v${version}`, module);
+    const goMod = readFileSync(join(source, "go.mod"), "utf8");
+    const replaced = [...goMod.matchAll(/^\t(k8s\.io\/\S+) => /gm)].map(([, name]) => name);
     const staging = `v0.${version.split(".").slice(1).join(".")}`;
     writeFileSync(
       join(module, "go.mod"),
