@@ -90,6 +90,18 @@ test("whatif gives the notice for the region of the standby, and after a drain",
   assert.match(await print(`whatif region:us --context east`), NOTICE);
 });
 
+test("after a drain, a service with only UDP ports gets the notice on Cilium, and not with kube-proxy", async (t) => {
+  const scene = await StandbyScene.open(t);
+  await scene.drainWest();
+  const imported = scene.east.leader.daemon.table.get(CART)!;
+  const ports = imported.ports.map((port) => ({ ...port, protocol: "UDP" as const }));
+  const imports = [{ imported: { ...imported, ports } }];
+  scene.changes = { imports, dataPlane: { name: "cilium", basis: "recognised" } };
+  assert.match(await print(`whatif west ${BOTH}`), NOTICE);
+  scene.changes = { imports, dataPlane: { name: "kube-proxy", basis: "recognised" } };
+  assert.doesNotMatch(await print(`whatif west ${BOTH}`), NOTICE);
+});
+
 test("a day with rollouts, a new policy and a crash in the standby gives no notice", async (t) => {
   const scene = await StandbyScene.open(t);
   const { east } = scene;
