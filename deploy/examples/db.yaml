@@ -24,6 +24,13 @@ spec:
           ports:
             - name: redis
               containerPort: 6379
+          # The Pod Security Standard "restricted" requires these settings.
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 999 # The image's user redis, which owns /data.
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            seccompProfile: {type: RuntimeDefault}
 ---
 apiVersion: v1
 kind: Service

@@ -30,6 +30,13 @@ spec:
           ports:
             - name: http
               containerPort: 8080
+          # The Pod Security Standard "restricted" requires these settings.
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 65532
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            seccompProfile: {type: RuntimeDefault}
 ---
 apiVersion: v1
 kind: Service

@@ -37,3 +37,34 @@ test("the API server accepts every field of the daemon's manifests, and its pods
     await cluster.kubectl.ok(`delete namespace ${NAMESPACE} --wait=false`);
   }
 });
+
+test("the restricted Pod Security Standard admits the pods of the guide's examples", async () => {
+  const namespace = "causeway-examples";
+  await cluster.kubectl.ok(`create namespace ${namespace}`);
+  try {
+    await cluster.kubectl.ok(`label namespace ${namespace} pod-security.kubernetes.io/enforce=restricted`);
+    const create = (input: string) =>
+      cluster.kubectl.ok(`create -n ${namespace} --validate=strict -f -`, [], { input });
+    const unrestricted = `run unrestricted -n ${namespace} --image=client --dry-run=server`;
+    await waitFor(
+      "the refusal of an ordinary pod",
+      () => assert.rejects(cluster.kubectl.ok(unrestricted), /violates PodSecurity/).then(() => true),
+      { timeoutMs: 60_000 },
+    );
+    for (const name of ["cart", "orders", "db", "client"]) {
+      const file = new URL(`../../../deploy/examples/${name}.yaml`, import.meta.url);
+      await create(readFileSync(file, "utf8").replaceAll("namespace: shop", `namespace: ${namespace}`));
+    }
+    await waitFor(
+      "a pod of each workload",
+      async () => {
+        const names = (await cluster.pods(namespace, "")).map(({ metadata }) => metadata.name.split("-")[0]);
+        assert.deepEqual(new Set(names), new Set(["cart", "orders", "db", "client"]));
+        return true;
+      },
+      { timeoutMs: 60_000 },
+    );
+  } finally {
+    await cluster.kubectl.ok(`delete namespace ${namespace} --wait=false`);
+  }
+});

@@ -29,7 +29,11 @@ const PROXY_TOOLS = [
   ...["iptables", "ip6tables"].flatMap((name) => [name, `${name}-save`, `${name}-restore`]),
 ];
 /** Responds with the pod's address, as a container without a command does on the stand-in. It ignores the container's arguments. */
-const SERVE = `POD_IPS=$(echo $(hostname -I) | tr ' ' ,) exec stand-in serve 42/TCP 42/UDP 80/TCP 8080/TCP`;
+const SERVE = [
+  // Only root, which owns the root folder, may listen at the low ports.
+  "[ -O / ] && LOW_PORTS='42/TCP 42/UDP 80/TCP'",
+  "POD_IPS=$(echo $(hostname -I) | tr ' ' ,) exec stand-in serve $LOW_PORTS 8080/TCP",
+].join("; ");
 
 /** Adds the images that kubeadm needs, and one for the pods of the tests. They consist of this machine's programs. */
 export async function addSystemImages(folder: string, programs: Programs): Promise<void> {
