@@ -91,14 +91,21 @@ export function omit<T extends JsonValue>(
  * empty list count as an absent field.
  */
 export function canonicalText(value: unknown): string {
+  if (typeof value === "string") return quote(value);
+  if (typeof value === "boolean") return String(value);
   if (Array.isArray(value)) return `[${value.map(canonicalText).join(",")}]`;
   if (!isJsonObject(value)) return JSON.stringify(value) ?? "null";
   let parts = "";
   for (const key of Object.keys(value).sort()) {
     if (isAbsent(value[key])) continue;
-    parts += `${parts === "" ? "" : ","}${JSON.stringify(key)}:${canonicalText(value[key])}`;
+    parts += `${parts === "" ? "" : ","}${quote(key)}:${canonicalText(value[key])}`;
   }
   return `{${parts}}`;
+}
+
+/** Gives the same text as `JSON.stringify`, which is slow for the short names and addresses of an EndpointSlice. */
+function quote(text: string): string {
+  return /^[\w.:-]*$/.test(text) ? `"${text}"` : JSON.stringify(text);
 }
 
 /** Whether two values have the same {@link canonicalText}. It is several times faster than building both texts. */

@@ -42,7 +42,9 @@ export class EndpointConditions {
   split(endpoint: Endpoint, part: PortPart): readonly PartWithConditions[] {
     const conditions = conditionsOf(endpoint, part);
     const best = this.#best.get(endpoint.address);
-    if (best === undefined || part.ports.length === 0) return [{ ...part, endpoint, conditions }];
+    // This runs for each endpoint of each plan, and a spread would take several times as long.
+    if (best === undefined || part.ports.length === 0)
+      return [{ ports: part.ports, role: part.role, hasReserve: part.hasReserve, endpoint, conditions }];
     const bestOf = (port: EndpointPort) => best.get(portKey(port)) ?? conditions;
     const groups = Map.groupBy(part.ports, (port) => rankOf(bestOf(port)));
     return Array.from(groups.values(), (group) => {
