@@ -9,6 +9,7 @@ import { decodeMeta, isMarkedManaged } from "../objects/decode-metadata.ts";
 import { keyOf, objectKey, resourceName, SERVICE_ENTRIES } from "../objects/resources.ts";
 import type { ObjectMeta } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
+import { isLargeImport } from "../reconcile/large-runs.ts";
 import type { Priority } from "../reconcile/priority.ts";
 import { ReconcileOutcome, type ReconcileResult } from "../reconcile/reconcile-result.ts";
 import { SkippedRuns } from "../reconcile/skipped-runs.ts";
@@ -57,6 +58,7 @@ export class ServiceEntryController {
       ...context,
       name: "serviceEntries",
       reconcile: (key, signal, priority) => this.#reconcile(parseServiceName(key), signal, priority),
+      isLarge: (key) => isLargeImport(context.resolver.table.get(parseServiceName(key))),
     });
     this.#skipped = new SkippedRuns(this.queue);
     this.#entries = informers.start(SERVICE_ENTRIES, (raw) => this.#decode(raw));
