@@ -1,9 +1,13 @@
-/** Follows the pages in deploy/with/karmada with Karmada's own controllers. Each test continues with the state of the one before. */
+/**
+ * Follows the pages in deploy/with/karmada with Karmada's own controllers. `east` is a member in push mode, and `west` in pull mode.
+ * Each test continues with the state of the one before.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, type TestContext } from "node:test";
 import { IMAGE } from "../harness/images.ts";
 import { Shell } from "../install/user.ts";
+import { endpointsOf } from "../support/objects.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
 import { Client } from "../truth/client.ts";
 import { Karmada } from "./karmada.ts";
@@ -25,6 +29,13 @@ const SLOW_START = {
 };
 /** A busy machine may delay a response. */
 const CLIENT_TIMEOUT_SECONDS = 5;
+const ORDERS_PODS = "app.kubernetes.io/name=orders";
+
+/** The controllers that the page turns off in the controller manager and in the agent. */
+const [, OFF_IN_MANAGER, OFF_IN_AGENT] =
+  /Add `(\S+)` to `--controllers`.* and `(\S+)` to that of karmada-agent/.exec(
+    readFileSync("deploy/with/karmada/README.md", "utf8"),
+  )!;
 
 const { clusters } = openClusters();
 const [east, west] = [clusters[0]!, clusters[1]!];
@@ -72,7 +83,24 @@ function untilProblems(cluster: TestCluster, codes: readonly string[]): Promise<
 
 function untilNoPods(cluster: TestCluster): Promise<void> {
   return untilPasses(`the end of the pods in ${cluster.id}`, async () =>
-    assert.deepEqual(await cluster.pods("shop", "app.kubernetes.io/name=orders"), []),
+    assert.deepEqual(await cluster.pods("shop", ORDERS_PODS), []),
+  );
+}
+
+function startAgentOfWest(): Promise<void> {
+  return karmada.startAgent(west, "us", `*,${OFF_IN_AGENT}`);
+}
+
+/** Waits for the status of a member's condition `Ready` in Karmada. */
+function untilReadyIs({ id }: TestCluster, status: string): Promise<void> {
+  return untilPasses(`Ready=${status} for ${id}`, () =>
+    karmada.kubectl.ok(`wait clusters.cluster.karmada.io ${id} --for=condition=Ready=${status} --timeout=0`),
+  );
+}
+
+function untilNamespacesAreDeleted({ kubectl }: TestCluster): Promise<void> {
+  return untilPasses("the deletion of the namespaces", async () =>
+    assert.doesNotMatch(await kubectl.ok("get namespaces"), /causeway-system|karmada-cluster|shop/),
   );
 }
 
@@ -97,8 +125,12 @@ step("the page connects a member that joins Karmada later, and whose node ports 
   );
   for (const port of ports.split(","))
     await west.kubectl.ok(`create service nodeport at-${port} --tcp=80 --node-port=${port}`);
-  await karmada.join(west, "us");
+  await karmada.startAgent(west, "us", "*");
   await follow("Join");
+  assert.equal(
+    await karmada.kubectl.ok("get clusters.cluster.karmada.io -o jsonpath={..syncMode}"),
+    "Push Pull",
+  );
   for (const cluster of [east, west]) {
     await startClient(cluster);
     await expectResponse(cluster, west);
@@ -118,11 +150,41 @@ step("Karmada's own multi-cluster services can be turned off while a service is 
     await untilPasses("Karmada to collect the endpoints", async () =>
       assert.match(await karmada.kubectl.ok("-n shop get endpointslices -o name"), /imported-west/),
     );
-    const [, names] = /Add `(\S+)` to `--controllers`/.exec(
-      readFileSync("deploy/with/karmada/README.md", "utf8"),
-    )!;
-    await karmada.restartControllers(`*,${names}`);
+    await karmada.restartControllers(`*,${OFF_IN_MANAGER}`);
+    await startAgentOfWest();
   }),
+);
+
+step(
+  "a member whose agent has stopped keeps its traffic and shares its new pods, and the agent's return restarts nothing",
+  (t) =>
+    withoutLoss(t, west, async () => {
+      const daemonPods = () => west.kubectl.ok("-n causeway-system get pods -o name");
+      const podsBefore = await daemonPods();
+      await karmada.stopAgent();
+      await untilReadyIs(west, "Unknown");
+      await karmada.kubectl.ok("-n shop label serviceexport orders changed=without-agent");
+
+      const [replaced] = await west.pods("shop", ORDERS_PODS);
+      await west.kubectl.ok(`-n shop delete pod ${replaced!.metadata.name}`);
+      await untilPasses("the new pod in east", async () => {
+        const pods = (await west.pods("shop", ORDERS_PODS)).map(({ status }) => status?.podIPs?.[0]?.ip);
+        const endpoints = endpointsOf(await east.importedSlices("shop", "orders", west.id));
+        const ready = endpoints.filter(({ conditions }) => conditions?.ready !== false);
+        assert.equal(pods.length, 2);
+        assert.deepEqual(new Set(ready.flatMap(({ addresses }) => addresses)), new Set(pods));
+      });
+      for (const cluster of [east, west]) await untilProblems(cluster, []);
+
+      const changedExports = () => west.kubectl.ok("-n shop get serviceexports -l changed -o name");
+      assert.equal(await changedExports(), "");
+      await startAgentOfWest();
+      await untilReadyIs(west, "True");
+      await untilPasses("the agent to apply the change", async () =>
+        assert.match(await changedExports(), /orders/),
+      );
+      assert.equal(await daemonPods(), podsBefore);
+    }),
 );
 
 step("a service that is moved keeps its clients, its ServiceImports and its ClusterSet IPs", async (t) => {
@@ -203,13 +265,11 @@ step(
       await patch("-n shop propagationpolicy orders", {
         spec: { placement: { clusterAffinity: { clusterNames: ["east"] } } },
       });
-      await karmada.unjoin(west);
-      await untilPasses("the deletion of the namespaces", async () =>
-        assert.doesNotMatch(await west.kubectl.ok("get namespaces"), /causeway-system|karmada-cluster|shop/),
-      );
+      await karmada.unregister(west);
+      await untilNamespacesAreDeleted(west);
       await east.kubectl.ok("delete clustersetmember west");
       await patch("clusterpropagationpolicy causeway", { spec: { placement: { clusterAffinity: null } } });
-      await karmada.join(west, "us");
+      await startAgentOfWest();
       await follow("Join");
     });
     await untilPasses("Karmada to take over the CRDs", async () =>
@@ -249,4 +309,9 @@ step("status reports a ServiceImport that Karmada delivers, and one that it over
     await assert.rejects(run("causeway check --context east"), /Contested: .*shop\/orders/);
   });
   await expectResponse(east, east);
+});
+
+step("unjoin also deletes the namespaces of a member in push mode, and with them the daemon", async () => {
+  await karmada.unjoin(east);
+  await untilNamespacesAreDeleted(east);
 });

@@ -1,6 +1,6 @@
 /**
  * Karmada's control plane, with the programs and manifests of its Go module. It runs in the network namespace of a member's first
- * node, from which it reaches the API servers of all members and nothing else.
+ * node, from which it reaches the API servers of all members and nothing else. The agent of the member in pull mode runs there too.
  */
 import assert from "node:assert/strict";
 import { generateKeyPairSync, randomBytes } from "node:crypto";
@@ -24,6 +24,9 @@ const ETCD = "http://127.0.0.1:12379";
 const PORTS = { api: 5443, aggregated: 7443, webhook: 8443 } as const;
 const AGGREGATED_NAME = "karmada-aggregated-apiserver.karmada-system.svc";
 const FAILOVER = "--feature-gates=Failover=true";
+const WITHOUT_PORTS = "--metrics-bind-address=0 --health-probe-bind-address=0";
+/** `karmadactl unregister` deletes files in this folder of the machine. `ip netns exec` keeps the mount from other processes. */
+const HIDE_OWN_FILES = '[ ! -e /etc/karmada ] || mount -t tmpfs none /etc/karmada && exec "$@"';
 
 const PROGRAMS = await buildSystem("karmada", log);
 const MODULE = await downloadModule("github.com/karmada-io/karmada", KARMADA_FLEET_MODULE);
@@ -36,6 +39,7 @@ export class Karmada implements AsyncDisposable {
   readonly #folder: string;
   readonly #parts = new AsyncDisposableStack();
   #controllerManager: AsyncDisposable | undefined;
+  #agent: AsyncDisposable | undefined;
   #startCount = 0;
 
   constructor(host: TestCluster) {
@@ -50,7 +54,6 @@ export class Karmada implements AsyncDisposable {
     const caPem = await this.#writeCredentials();
     await this.#startKubernetes();
     const config = this.#path("kubeconfig");
-    const withoutPorts = "--metrics-bind-address=0 --health-probe-bind-address=0";
     this.#start(
       `${PROGRAMS}/aggregated-apiserver`,
       `--kubeconfig=${config} --authentication-kubeconfig=${config} --authorization-kubeconfig=${config}
@@ -59,7 +62,7 @@ export class Karmada implements AsyncDisposable {
     await this.#applyManifests(caPem);
     this.#start(
       `${PROGRAMS}/webhook`,
-      `--kubeconfig=${config} --bind-address=127.0.0.1 --secure-port=${PORTS.webhook} --cert-dir=${this.#folder} ${withoutPorts}`,
+      `--kubeconfig=${config} --bind-address=127.0.0.1 --secure-port=${PORTS.webhook} --cert-dir=${this.#folder} ${WITHOUT_PORTS}`,
     );
     await untilPasses("Karmada's webhook", () =>
       this.#host.inside(["nc", "-z", "127.0.0.1", String(PORTS.webhook)]),
@@ -77,35 +80,71 @@ export class Karmada implements AsyncDisposable {
     await this.#controllerManager?.[Symbol.asyncDispose]();
     this.#controllerManager = this.#start(
       `${PROGRAMS}/controller-manager`,
-      `--kubeconfig=${this.#path("kubeconfig")} --leader-elect=false --metrics-bind-address=0 --health-probe-bind-address=0
+      `--kubeconfig=${this.#path("kubeconfig")} --leader-elect=false ${WITHOUT_PORTS}
       --controllers=${controllers} ${FAILOVER} --enable-no-execute-taint-eviction=true`,
     );
   }
 
   /** Adds a member in push mode. */
   async join(member: TestCluster, region: string): Promise<void> {
-    await this.#karmadactl("join", member, `--cluster-region=${region}`);
+    await this.#karmadactl(
+      "join",
+      member,
+      `--kubeconfig=${this.#path("kubeconfig")} --cluster-region=${region}`,
+    );
   }
 
   async unjoin(member: TestCluster): Promise<void> {
-    await this.#karmadactl("unjoin", member, "--wait=3m");
+    await this.#karmadactl("unjoin", member, `--kubeconfig=${this.#path("kubeconfig")} --wait=3m`);
+  }
+
+  /**
+   * Starts or replaces the only agent. It registers its member in pull mode.
+   * @param controllers the value of `--controllers`
+   */
+  async startAgent(member: TestCluster, region: string, controllers: string): Promise<void> {
+    await this.stopAgent();
+    this.#agent = this.#start(
+      `${PROGRAMS}/agent`,
+      `--karmada-kubeconfig=${this.#path("kubeconfig")} --kubeconfig=${this.#writeKubeconfig(member)} --cluster-name=${member.id}
+      --cluster-region=${region} --controllers=${controllers} --leader-elect=false ${WITHOUT_PORTS}`,
+    );
+  }
+
+  async stopAgent(): Promise<void> {
+    await this.#agent?.[Symbol.asyncDispose]();
+  }
+
+  /** Removes the member in pull mode. */
+  async unregister(member: TestCluster): Promise<void> {
+    await this.#karmadactl("unregister", member, `--karmada-config=${this.#path("kubeconfig")} --wait=3m`);
+    await this.stopAgent();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#parts.disposeAsync();
   }
 
-  #karmadactl(verb: string, { id, facts }: TestCluster, flag: string): Promise<string> {
-    const file = this.#write(
-      `${id}.kubeconfig`,
-      kubeconfig([{ ...facts.api, name: id, server: facts.internalApiUrl }]),
-    );
-    const flags = [`--kubeconfig=${this.#path("kubeconfig")}`, `--cluster-kubeconfig=${file}`, flag];
-    const inside = ["netns", "exec", this.#host.facts.nodes[0]!.namespace];
-    return run("ip", [...inside, `${PROGRAMS}/karmadactl`, verb, id, ...flags], {
+  /** @param flags separated by spaces */
+  #karmadactl(verb: string, member: TestCluster, flags: string): Promise<string> {
+    const inside = ["netns", "exec", this.#host.facts.nodes[0]!.namespace, "sh", "-c", HIDE_OWN_FILES, "sh"];
+    const args = [
+      verb,
+      member.id,
+      `--cluster-kubeconfig=${this.#writeKubeconfig(member)}`,
+      ...flags.split(" "),
+    ];
+    return run("ip", [...inside, `${PROGRAMS}/karmadactl`, ...args], {
       environment: { PATH: process.env.PATH, HOME: this.#folder },
       timeoutMs: WAIT.timeoutMs,
     });
+  }
+
+  #writeKubeconfig({ id, facts }: TestCluster): string {
+    return this.#write(
+      `${id}.kubeconfig`,
+      kubeconfig([{ ...facts.api, name: id, server: facts.internalApiUrl }]),
+    );
   }
 
   /** Also opens the port for {@link kubeconfig}. @returns the CA of all three servers */
@@ -163,9 +202,11 @@ export class Karmada implements AsyncDisposable {
       --requestheader-client-ca-file=${file("proxy-ca.crt")} --requestheader-extra-headers-prefix=X-Remote-Extra-
       --requestheader-group-headers=X-Remote-Group --requestheader-username-headers=X-Remote-User`,
     );
-    await untilPasses("Karmada's API server", () =>
-      this.kubectl.ok("-n kube-system get configmap extension-apiserver-authentication"),
-    );
+    // The controller manager ends if the server is not healthy within 10 s.
+    await untilPasses("Karmada's API server", async () => {
+      await this.kubectl.ok("get --raw=/readyz");
+      await this.kubectl.ok("-n kube-system get configmap extension-apiserver-authentication");
+    });
     this.#start(
       await find("kubeControllerManager"),
       `--kubeconfig=${file("kubeconfig")} --secure-port=0 --leader-elect=false
