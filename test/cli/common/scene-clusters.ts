@@ -3,12 +3,7 @@ import { writeFileSync } from "node:fs";
 import type { TestContext } from "node:test";
 import type { HttpSources } from "../../../src/http/server.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
-import {
-  type ClusterId,
-  isTestService,
-  parseServiceName,
-  type ServiceName,
-} from "../../../src/model/names.ts";
+import { type ClusterId, parseServiceName, type ServiceName } from "../../../src/model/names.ts";
 import type { ExportFacts, ImportFacts, StatusFacts } from "../../../src/problems/facts.ts";
 import type { OutsideFacts } from "../../../src/problems/outside-problems.ts";
 import { attachedObject } from "../../../src/resolve/report/attachment-report.ts";
@@ -100,7 +95,7 @@ export class SceneClusters {
       status: () => ({ ...healthy, ...reported(), outside: OUTSIDE }),
       explain: (service) => {
         const { imports } = reported();
-        const found = imports.find(({ imported }) => imported.service === service || isTestService(service));
+        const found = imports.find(({ imported }) => imported.service === service);
         return found && explain(found.imported);
       },
       history: async (query) => {

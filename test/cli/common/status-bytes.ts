@@ -34,7 +34,7 @@ export const CLUSTERSET_COMMANDS = [
   `check ${BOTH}`,
   `promote shop/cart --to=west --dry-run ${BOTH}`,
   `join ${BOTH}`,
-  `verify -n shop --only=connect --image=causeway ${BOTH}`,
+  "verify -n shop --only=connect --all-nodes --image=causeway",
   `history shop/cart ${BOTH}`,
   `drain west --dry-run ${BOTH}`,
   `undrain west ${BOTH}`,
