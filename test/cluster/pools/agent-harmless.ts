@@ -10,7 +10,8 @@ import { losePackets, outageRules, unplug } from "../support/packets.ts";
 import { pauseProcesses, podPids } from "../support/pod-processes.ts";
 import { resourcePath, type TestCluster } from "../support/test-cluster.ts";
 import { addRule, rollOut, untilRolledOut } from "../truth/faults.ts";
-import { countResets, listedAddresses, onAgentNodes, WITH_AGENT } from "./agent.ts";
+import { listedAddresses, onAgentNodes, WITH_AGENT } from "./agent.ts";
+import { countResets } from "./agent-log.ts";
 import { type Client, clientsOf } from "./client-pod.ts";
 import { programs } from "./host-pods.ts";
 import { Measurement } from "./measurement.ts";
@@ -131,7 +132,7 @@ async function observe(scene: Scene): Promise<void> {
   await untilResolvedToWest();
   await using clients = await Measurement.start({ defaults: CLIENTS, ...onAgentNodes(CLIENTS) });
   await clients.untilAnsweredBy(west);
-  const resets = await countResets();
+  const resets = await countResets(east);
   const sinceMs = Date.now();
   await scene.play(undo);
   const listed = await listedAddresses();
@@ -140,7 +141,7 @@ async function observe(scene: Scene): Promise<void> {
     `Failures for ${scene.name}, with ${listed.length} listed addresses at the end`,
     ({ results }, client) => results.failures(client, sinceMs).length,
   );
-  assert.equal((await countResets()) - resets, 0, "the agents have logged resets");
+  assert.equal((await countResets(east)) - resets, 0, "the agents have logged resets");
   for (const settings of WITH_AGENT) {
     for (const client of scene.lossless) {
       const [failure] = clients.pod(settings).results.failures(client, sinceMs);

@@ -7,7 +7,8 @@ import { seconds } from "../failures/staged/results.ts";
 import { east, west } from "../kubelet/shop.ts";
 import { startDelayQueue, unplug } from "../support/packets.ts";
 import { addRule } from "../truth/faults.ts";
-import { countResets, onAgentNodes, runOn, WITH_AGENT } from "./agent.ts";
+import { onAgentNodes, runOn, WITH_AGENT } from "./agent.ts";
+import { countResets } from "./agent-log.ts";
 import { BUSY_MS, reportBusyClient } from "./busy-client.ts";
 import { AGENT_NODES, type Client, ClientPod, clientsOf, type Settings } from "./client-pod.ts";
 import { Measurement } from "./measurement.ts";
@@ -85,7 +86,7 @@ async function observeBusyClient(
 }
 
 async function losePowerRepeatedly(title: string): Promise<readonly Run[]> {
-  const resets = await countResets();
+  const resets = await countResets(east);
   // Streams, and clients without the agent, make a run last its whole time. So only the first run has them.
   const all = [...SENDERS, ...clientsOf("stream")];
   const runs = [await losePower(`${title}, run 1`, { defaults: all, ...onAgentNodes(all) })];
@@ -96,7 +97,7 @@ async function losePowerRepeatedly(title: string): Promise<readonly Run[]> {
     return `${seconds(medianMs)}, ${seconds(worstMs)}`;
   });
   assert.equal(timesOf(runs.slice(0, 1), "defaults", "grpc-go").worstMs, Infinity, "the control has moved");
-  assert.ok((await countResets()) > resets, "the agents have logged no reset");
+  assert.ok((await countResets(east)) > resets, "the agents have logged no reset");
   return runs;
 }
 

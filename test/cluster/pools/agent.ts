@@ -40,19 +40,6 @@ export async function removeAgent(): Promise<void> {
   for (const node of east.facts.nodes) assert.doesNotMatch(await runOn(node, "nft list tables"), /causeway/);
 }
 
-/** Sums up the resets in the logs. It fails if an agent has restarted, because its earlier log would be missing. */
-export async function countResets(): Promise<number> {
-  const restarts = "-o jsonpath={.items[*].status.containerStatuses[0].restartCount}";
-  assert.equal(await east.kubectl.ok(`-n ${NODE_AGENT_NAME} get pods ${restarts}`), "0 0");
-  const log = await east.kubectl.ok(
-    `-n ${NODE_AGENT_NAME} logs -l app.kubernetes.io/name=${NODE_AGENT_NAME} --tail=-1`,
-  );
-  return log
-    .split("\n")
-    .filter((line) => line.includes('"connections reset"'))
-    .reduce((sum, line) => sum + (JSON.parse(line) as { readonly count: number }).count, 0);
-}
-
 export async function listedAddresses(): Promise<readonly string[]> {
   const list = await east.api.find<KubeObject & { readonly data?: { readonly addresses?: string } }>(
     resourcePath("configmaps", NODE_AGENT_NAME, FAILED_ADDRESSES_NAME),
