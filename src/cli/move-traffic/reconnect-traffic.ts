@@ -104,10 +104,12 @@ async function readServices(
   readStatus: (daemon: DaemonClient) => Promise<StatusDocument>,
 ): Promise<Traffic> {
   const { cluster, namespace } = request;
-  const reports = await session.mapContexts(async (context) => ({
-    status: await readStatus(await session.daemon(context)),
-    history: histories.get(context)!,
-  }));
+  const reports = await session.mapContexts(async (context) => {
+    const daemon = await session.daemon(context);
+    const status = await readStatus(daemon);
+    // `histories` is older than the status, so it can lack a failback that the status shows.
+    return { status, history: await readHistory(daemon, { scope: namespace }) };
+  });
   const { selected, times } = findMoves(reports, request);
   const uses = reports
     .flatMap(({ status }) => listUses(status, cluster))

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DaemonClient } from "../../../src/cli/common/daemon-client.ts";
 import { Session } from "../../../src/cli/common/session.ts";
 import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { serviceName } from "../../../src/model/names.ts";
@@ -42,6 +43,17 @@ test("reconnect restarts the Deployments of a failback, and a second run restart
     /restart its servers with kubectl/,
   );
   assert.deepEqual(scene.restarted, ["cart", "orders"]);
+});
+
+test("reconnect finds a failback that happens just before it reads the status", async (t) => {
+  const scene = await StandbyScene.open(t);
+  await scene.scaleEast(0);
+  const detailedStatus = Reflect.get(DaemonClient.prototype, "detailedStatus");
+  t.mock.method(DaemonClient.prototype, "detailedStatus", async function (this: DaemonClient) {
+    if (this.context === "east") await scene.scaleEast(1);
+    return detailedStatus.call(this);
+  });
+  await expectCommand(`${RECONNECT} --dry-run`, 1, /shop\/cart may still be connected/);
 });
 
 test("reconnect needs --yes without a terminal", { skip: process.stdin.isTTY }, async (t) => {
