@@ -26,7 +26,13 @@ import { findVerifyFlags } from "../verify/granted-namespace.ts";
 import { checkCluster, withStatusFindings } from "./cluster-checks.ts";
 import { CommandsToCopy } from "./commands-to-copy.ts";
 import { checkDaemonAccess } from "./daemon-access.ts";
-import { type CheckFinding, findingLines, healthOfFindings, mergedFindingLines } from "./finding.ts";
+import {
+  type CheckFinding,
+  findingLines,
+  healthOfFindings,
+  mergedFindingLines,
+  notChecked,
+} from "./finding.ts";
 import type { DnsFix } from "./fix-dns.ts";
 import { foldCutOffs } from "./fold-cut-offs.ts";
 import { checkFromPod } from "./in-cluster.ts";
@@ -164,20 +170,26 @@ async function checkAll(session: Session, groups: readonly Group[]): Promise<rea
   );
   const differ = mayDisagree(first) || (groups.includes("dns") && haveOtherOutsideAnswers(first));
   const second = await readMissingGroups(session, differ ? first : []);
-  const answered = first.flatMap((status) => {
+  const errorOf = (context: string) => second.get(context)?.error;
+  const answered = first.map((status) => {
     const answer = second.get(status.context);
-    return answer?.error === undefined ? { ...status, ...answer } : [];
+    return answer?.error === undefined ? { ...status, ...answer } : status;
   });
   const views = viewContexts(answered.map(toContextSummary));
   const reporters = answered.map((each) => ({ ...each, problems: [...views.get(each.context)!.problems] }));
+  // Without its groups, a cluster would seem to have no names for outside clients.
+  const comparable = reporters.filter(({ context }) => errorOf(context) === undefined);
   return mapClusters(answers, async (each) => {
     if (each.error !== undefined) return each;
-    const later = second.get(each.context);
-    if (later?.error !== undefined) return later;
     const { context, daemon, commands, findings } = each;
     const status = reporters.find((reporter) => reporter.context === context);
+    const error = errorOf(context);
     const compared =
-      status && groups.includes("dns") ? compareOutsideAnswers(status, reporters, commands) : [];
+      error !== undefined
+        ? [notChecked("daemon", `its imports were not compared with other clusters: ${error}`, commands.logs)]
+        : status && groups.includes("dns")
+          ? compareOutsideAnswers(status, comparable, commands)
+          : [];
     const access =
       status && groups.includes("peers") ? await checkDaemonAccess(daemon, status, reporters, commands) : [];
     const members = reporters.filter(({ self }) => self.clusterset === status?.self.clusterset);

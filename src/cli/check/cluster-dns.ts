@@ -16,6 +16,7 @@ import {
 import { planClusterDns, readDaemonAddress, readDnsSettings } from "../../setup/cluster-dns/forwarding.ts";
 import { listText } from "../../text/printable.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
+import { oneLine } from "../common/session.ts";
 import { forwardingOf, isVerified, readStatus, verifiedText, viewOf } from "../install/configure-dns.ts";
 import {
   DNS_SUSPICION,
@@ -25,7 +26,7 @@ import {
 } from "../install/policy-hints.ts";
 import { checkClassicKubeDns, DNSMASQ_FINDING } from "./classic-kube-dns.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
-import { type CheckFinding, passed, type Remedy } from "./finding.ts";
+import { type CheckFinding, notChecked, passed, type Remedy } from "./finding.ts";
 import { checkReverseRanges } from "./reverse-ranges.ts";
 
 const CHECK = { group: "dns", code: "ClusterDns" } as const;
@@ -49,8 +50,13 @@ export async function checkClusterDns(
   const { reverseRanges } = await readDnsSettings(api, namespace);
   const forwarding = forwardingOf(status);
   const hint = mayPolicyBlockDns(forwarding) ? await readPolicyHint(daemon) : undefined;
-  // Only unusual settings need the services that the short form leaves out.
-  const readWhole = async () => (status?.summary ? await daemon.status() : status);
+  let failure: CheckFinding | undefined;
+  const recordFailure = (error: unknown): undefined => {
+    const message = `the DNS settings were not compared with the services: ${oneLine(error)}`;
+    failure = notChecked("dns", message, commands.logs);
+  };
+  // Only unusual settings need the services that the short form leaves out. The other findings stay valid without them.
+  const readWhole = async () => (status?.summary ? await daemon.status().catch(recordFailure) : status);
   const imported = plan.overrides.every(isWholeZone)
     ? []
     : (await readWhole())?.imports.map(({ service }) => service);
@@ -65,6 +71,7 @@ export async function checkClusterDns(
     ...(plan.isDnsmasqUncached ? [DNSMASQ_FINDING] : []),
     ...(hasModes && reverseRanges.length > 0 ? checkReverseRanges(await readAttached()) : []),
     ...(hasModes ? await checkClassicKubeDns(api, viewOf(status).resolver, readAttached) : []),
+    ...(failure ? [failure] : []),
   ];
 }
 

@@ -42,6 +42,10 @@ export function passed(group: Group, code: string, message: string): CheckFindin
   return { group, code, result: "ok", message };
 }
 
+export function notChecked(group: Group, message: string, next: string): CheckFinding {
+  return { group, code: "NotChecked", result: "unknown", message, next };
+}
+
 export function remedyOf(finding: Remedy): Remedy {
   if ("next" in finding) return { next: finding.next };
   const { repair, owner } = finding;
