@@ -10,9 +10,7 @@ import { readManual } from "../install/manual.ts";
 import { fieldOf, findHelm, objectOf, render } from "./helm.ts";
 
 const helm = (await useKubectl()).withProgram(await findHelm(4));
-const objects = await render(helm, parse(allYamlOf(readManual("guide/production"))[0]!), {
-  flags: ["--set=nodeAgent.enabled=true"],
-});
+const objects = await render(helm, parse(allYamlOf(readManual("guide/production"))[0]!));
 
 test("the values of production.md give the daemon its grants and a default policy", () => {
   using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-charts-`);
@@ -30,6 +28,8 @@ test("the values of production.md give a private address, protection and monitor
     ["Service/causeway-gossip", "spec.loadBalancerSourceRanges", /172\.16\.0\.0/],
     ["Service/causeway-dns", "spec.clusterIP", /10\.96\.0\.53/],
     ["Deployment/causeway", "spec.template.spec.priorityClassName", /system-cluster-critical/],
+    ["Namespace/causeway-node-agent", "metadata.labels", /enforce":"privileged"/],
+    ["ConfigMap/causeway", "data", /namespace: causeway-node-agent/],
     ["DaemonSet/causeway-node-agent", "spec.template.spec.priorityClassName", /system-node-critical/],
     ["DaemonSet/causeway-witness", "spec.template.spec.priorityClassName", /system-node-critical/],
     ["ValidatingAdmissionPolicyBinding/causeway", "spec.validationActions", /Deny/],

@@ -74,7 +74,7 @@ test("the command of production.md installs a daemon with the settings of the ch
     .replace("REGISTRY/causeway:VERSION", "registry.example/causeway:1")
     .replace("settings.yaml", `${folder}/$&`)
     // The embedded API server lacks their kinds.
-    .replace(" --admission-policy --witnesses on", "");
+    .replace(" --admission-policy --witnesses on --node-agent on", "");
   await ok(`${adapted} --no-dns --no-wait`);
   const before = await east.api.get(DEPLOYMENT);
   await ok(INSTALL);

@@ -1,4 +1,4 @@
-/** The manual's upgrade and rollback with the production values, while a node with a witness and a replica of the daemon is dead. */
+/** The manual's upgrade and rollback with the production values, while a node with a witness, an agent and a replica of the daemon is dead. */
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { after, before, test } from "node:test";
@@ -53,6 +53,7 @@ before(async () => {
     .replace(/^ *(causeway|helm .* test) .*\n/gm, "");
   await runWithHelm(4, install);
   await inSystem("rollout status daemonset/causeway-witness");
+  await east.kubectl.ok("-n causeway-node-agent rollout status daemonset/causeway-node-agent");
   assert.match(await inSystem("get pods -l app.kubernetes.io/name=causeway -o wide"), new RegExp(dead.name));
   outage.use(await unplug([dead]));
   const hasLostWitness = async () =>
@@ -63,7 +64,7 @@ before(async () => {
 for (const major of [4, 3] as const)
   test(`Helm ${major} upgrades and rolls back beside a dead node, and leaves the load balancer as it is`, async () => {
     const [limit, loadBalancer] = [await readMemoryLimit(), await readLoadBalancer()];
-    // The new limit replaces the daemon's pods, and the new annotation the witnesses.
+    // The new limit replaces the daemon's pods, and the new annotation the witnesses and the agents.
     const upgrade = commandsOf(HELM_PAGE, "## Upgrade the charts").replace(
       "charts/causeway ",
       `$&--set resources.limits.memory=900Mi,auxiliaryPods.podAnnotations.helm=v${major} `,
