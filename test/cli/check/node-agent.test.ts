@@ -90,6 +90,13 @@ test("check advises against the agent on Cilium only with BPF host routing", asy
   }
 });
 
+test("check says that it has not checked the routing of a Cilium in another namespace", async () => {
+  await using cluster = await clusterWith("cilium");
+  cluster.answer("/configmaps/causeway", SETTINGS);
+  cluster.answer("/daemonsets/causeway-node-agent", READY);
+  await check(0, /may be overlooked.*cilium-config was not found in kube-system/);
+});
+
 test("check prefers Calico's variable for eBPF to the FelixConfiguration", async () => {
   for (const value of ["True", "false"]) {
     await using cluster = await clusterWith("kube-proxy");
