@@ -130,6 +130,7 @@ function remoteClientsOf(cluster: TestCluster): readonly string[] {
 async function observe(play: () => Promise<string>): Promise<void> {
   const sinceMs = Date.now();
   const remote = CLUSTERS.flatMap(remoteClientsOf).length;
+  assert.ok(remote > 0, "no client has a connection that the agent could reset");
   const event = await play();
   await sleep(AFTERMATH_MS);
   const failures = [...clients.values()].flatMap((results) => failuresOf(results, sinceMs));
@@ -177,12 +178,15 @@ describe("default clients on nodes with the agent", ON_REAL_NODES, () => {
     const longest = Math.max(...outages);
     t.diagnostic(`${changeCount} changes, and ${outages.length} outages of up to ${longest.toFixed(2)} s`);
     assert.ok(longest > 4, "the outages had no effect");
+    let listCount = 0;
     for (const cluster of CLUSTERS) {
       const lists = (await readAgentLogs(cluster)).filter((line) => /"addresses":[1-9]/.test(line));
       t.diagnostic(`${cluster.id}: the agents have applied ${lists.length} lists with failed addresses`);
+      listCount += lists.length;
       assert.equal(await countResetPackets(cluster), 0, `the nodes of ${cluster.id} have counted resets`);
       assert.equal(await countResets(cluster), 0, `the agents of ${cluster.id} have logged resets`);
     }
+    assert.ok(listCount > 0, "no agent has had a failed address");
   });
 
   test("are reset in a long outage afterwards, and reach their own cluster", async (t) => {
