@@ -70,6 +70,19 @@ async function rollOutServers(cluster: TestCluster): Promise<void> {
   await untilSettled(cluster);
 }
 
+/**
+ * In mode nftables, the hourly full synchronization of kube-proxy can empty its map of ClusterIPs on these nodes, also without Causeway.
+ * A restart in that mode has the same effect.
+ */
+async function useIptablesInWest(): Promise<void> {
+  await shell.run(
+    `kubectl -n kube-system get configmap kube-proxy -o yaml | sed 's/mode: nftables/mode: iptables/' | kubectl replace -f -
+    kubectl -n kube-system rollout restart daemonset/kube-proxy
+    kubectl -n kube-system rollout status daemonset/kube-proxy`,
+    west,
+  );
+}
+
 async function drain({ name }: NodeFacts): Promise<void> {
   await shell.run(
     `kubectl drain --ignore-daemonsets --pod-selector='app!=client' --timeout=4m ${name}`,
@@ -147,6 +160,7 @@ describe("default clients on nodes with the agent", ON_REAL_NODES, () => {
   const undo = new AsyncDisposableStack();
   after(() => undo.disposeAsync());
   before(async () => {
+    await useIptablesInWest();
     await Promise.all([
       prepareImage(),
       ...CLUSTERS.map((each) => shell.run(`causeway install --image ${IMAGE} --node-agent on`, each)),
