@@ -31,7 +31,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: mongo
-          image: mongo:8.0
+          image: mongo:8.3
           env:
             # Turns off the per-CPU caches of TCMalloc, with which mongod does not start on Linux 6.19 to 7.0.13:
             # https://jira.mongodb.org/browse/SERVER-121912

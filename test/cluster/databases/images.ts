@@ -17,7 +17,7 @@ const SOURCES = join(import.meta.dirname, "programs");
 const SLOW = { timeoutMs: 900_000 };
 const TOOLS = ["bash", "cat", "dd", "dig", "grep", "install", "sh", "timeout", "tr"];
 
-const MONGODB_VERSION = "8.0.23";
+const MONGODB_VERSION = "8.3.7";
 const MONGOSH_VERSION = "2.12.0";
 
 const COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
