@@ -82,7 +82,7 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
 
   --install        only install the programs, into the cache
   --programs DIR   search for programs in this folder first, then in PATH, then in the cache
-  --kubernetes V   version of Kubernetes, 1.25 or newer, such as 1.34, or 1.37.3 to build one that conda-forge lacks
+  --kubernetes V   version of Kubernetes, 1.25 or newer, such as 1.34, or 1.38.0 to build one that conda-forge lacks
   --keep           after a failure, leave the clusters running until Ctrl-C
   --clusters N     number of clusters, 1 to ${MAX_CLUSTERS} (default 2); with --failures 2 or 3 (default)
   --families F     ipv4, dual (IPv4 and IPv6), or mixed (the first cluster is dual, the others are ipv4) (default ipv4)
