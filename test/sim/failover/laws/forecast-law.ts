@@ -81,12 +81,16 @@ function checkOf(
   skipped: readonly string[],
 ): Check {
   const changes = listChanges(forecast);
+  // A forecast lists no change for a service that is already down, although its last resort may be the cluster that fails.
+  const down = (forecast.already ?? [])
+    .filter(({ kind }) => kind === "nothing")
+    .map(({ service, isAttached }) => (isAttached ? `Service ${service}` : service));
   return (first, last) => {
     for (const [name, view] of now.entries().filter(([name]) => !skipped.includes(name))) {
       const change = changes.find((each) => each.name === name);
       const isMoved = change !== undefined && change.kind !== "reduced";
       const after = !isMoved
-        ? describe(view, [])
+        ? describe(view, down.includes(name) ? dead : [])
         : change.kind === "nothing"
           ? "no endpoints"
           : (change.byPort?.after.replace(/^\((.*)\)$/, "$1") ?? change.after);
