@@ -73,8 +73,9 @@ async function withoutLoss(
 function untilProblems(cluster: TestCluster, codes: readonly string[]): Promise<void> {
   return untilPasses(`the problems [${codes.join()}] in ${cluster.id}`, async () => {
     const { problems } = await statusOf(shell, cluster);
+    // The page puts the Service into both members, and its pods into one. So the other member rightly has this note.
     assert.deepEqual(
-      problems.map(({ code }) => code),
+      problems.map(({ code }) => code).filter((code) => code !== "UsualNameDown"),
       codes,
       JSON.stringify(problems),
     );
@@ -297,8 +298,9 @@ step("status reports a ServiceImport that Karmada delivers, and one that it over
         spec: { resourceSelectors: [{ ...type, name }], placement, conflictResolution },
       },
     ];
+    // kubectl would validate a List with OpenAPI v2, and this build of Karmada serves an invalid schema in that version.
     return karmada.kubectl.ok("create -f -", [], {
-      input: JSON.stringify({ apiVersion: "v1", kind: "List", items }),
+      input: items.map((item) => JSON.stringify(item)).join("\n"),
     });
   };
   await propagate("cart", "Abort");
