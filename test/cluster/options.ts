@@ -19,6 +19,7 @@ export interface Round extends ClustersOptions {
  * - `bare`: tests that install Causeway themselves. Each file gets new clusters.
  * - `sites`: the test of two sites with the same ranges and a tunnel. It installs Causeway itself.
  * - `overlay`: the tests of masquerading and NetworkPolicies. They install Causeway themselves.
+ * - `cilium`: the tests with real Cilium. They install Causeway themselves.
  * - `situations`: outages as `causeway status`, the page, alerts and logs show them. They need three clusters.
  * - `failures`: the connections that clients lose in each kind of failure. The test installs Causeway itself.
  * - `api`: tests of the embedded API server and of the Kubernetes controllers, which must pass with a real API server, too.
@@ -33,6 +34,7 @@ export type SuiteName =
   | "bare"
   | "sites"
   | "overlay"
+  | "cilium"
   | "situations"
   | "failures"
   | "api"
@@ -67,6 +69,8 @@ export const SITES_FOLDER = "networks/";
 export const SITES_FILE = "two-sites.bare.ts";
 /** The folder of the tests that need `--overlay`. */
 export const OVERLAY_FOLDER = "policies/";
+/** The folder of the tests that need `--cilium`. */
+export const CILIUM_FOLDER = "cilium/";
 /** Environment variable that is set for the tests with `--untimed`. */
 export const UNTIMED_VARIABLE = "CAUSEWAY_UNTIMED";
 /** Default of `--nodes`. A daemon would refuse to start with an unknown variable that begins with `CAUSEWAY_`. */
@@ -94,6 +98,7 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --failures       apply each kind of failure under client load, and print lost connections and times
   --sites          like --bare, but with the same ranges and NAT between the clusters; the tests connect them by WireGuard
   --overlay        like --bare, but with the pod network of k3s: VXLAN, masquerading and NetworkPolicies; needs ipset
+  --cilium         like --bare, but on real nodes with Cilium as the pod network, and without kube-proxy
   --untimed        with --failures or --sites, leave out the time limits, but no other check; for busy machines
   --api            start only one API server, and run the tests of the embedded API server and of the Kubernetes
                    controllers against it
@@ -124,7 +129,20 @@ export function readOptions(argv: readonly string[]): Options | undefined {
   values.failures ||= positionals.some((file) => file.endsWith(FAILURES_FILE));
   values.sites ||= positionals.some((file) => file.includes(`cluster/${SITES_FOLDER}`));
   values.overlay ||= positionals.some((file) => file.includes(`cluster/${OVERLAY_FOLDER}`));
-  values.bare ||= values.sites || values.overlay;
+  values.cilium ||= positionals.some((file) => file.includes(`cluster/${CILIUM_FOLDER}`));
+  values.bare ||= values.sites || values.overlay || values.cilium;
+  if (
+    values.cilium &&
+    (values.sites ||
+      values.overlay ||
+      values.failures ||
+      values.families !== "ipv4" ||
+      values.nodes === "stand-in")
+  )
+    throw new HarnessError(
+      "--cilium cannot be combined with --sites, --overlay, --failures, --families or --nodes stand-in",
+      { isUsageError: true },
+    );
   if (values.overlay && (values.sites || values.failures || values.families !== "ipv4"))
     throw new HarnessError("--overlay cannot be combined with --sites, --failures or --families", {
       isUsageError: true,
@@ -154,6 +172,7 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     ...(values.sites && { hasSites: true }),
     ...(nodes !== undefined && { hasRealNodes: readNodes(nodes, values.bare) }),
     ...(values.overlay && { hasOverlay: true, hasRealNodes: values.nodes === "real" }),
+    ...(values.cilium && { hasCilium: true, hasRealNodes: true }),
     suites: suitesOf(values),
   };
   const rounds = values.all ? allRounds(round) : [values.api ? apiRound(round) : round];
@@ -204,12 +223,14 @@ function suitesOf({
   bare,
   sites,
   overlay,
+  cilium,
   situations,
   failures,
 }: ReturnType<typeof parse>["values"]): SuiteName {
   if (failures) return "failures";
   if (sites) return "sites";
   if (overlay) return "overlay";
+  if (cilium) return "cilium";
   if (bare) return "bare";
   if (situations) return "situations";
   if (replicas) return "replicas";
@@ -278,6 +299,7 @@ function parse(argv: readonly string[]) {
         bare: { type: "boolean", default: false },
         sites: { type: "boolean", default: false },
         overlay: { type: "boolean", default: false },
+        cilium: { type: "boolean", default: false },
         nodes: { type: "string" },
         only: { type: "string" },
         logs: { type: "string" },

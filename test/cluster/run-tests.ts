@@ -5,6 +5,7 @@ import type { Clusters } from "./harness/clusters.ts";
 import { FACTS_VARIABLE } from "./harness/facts.ts";
 import { log, seconds } from "./log.ts";
 import {
+  CILIUM_FOLDER,
   describeRound,
   FAILURES_FILE,
   type Options,
@@ -132,9 +133,11 @@ export function planRuns(options: Options): readonly (readonly [Round, Options])
 function filesOf(suites: SuiteName): readonly string[] {
   if (suites === "bare")
     return find(["*/*.bare.ts"]).filter(
-      (file) => ![SITES_FOLDER, OVERLAY_FOLDER].some((folder) => file.startsWith(FOLDER + folder)),
+      (file) =>
+        ![SITES_FOLDER, OVERLAY_FOLDER, CILIUM_FOLDER].some((folder) => file.startsWith(FOLDER + folder)),
     );
   if (suites === "overlay") return find([`${OVERLAY_FOLDER}*.bare.ts`]);
+  if (suites === "cilium") return find([`${CILIUM_FOLDER}*.bare.ts`]);
   if (suites === "sites") return find([SITES_FOLDER + SITES_FILE]);
   if (suites === "conformance") return find(CONFORMANCE.map((name) => `services/${name}.cluster.ts`));
   if (suites === "quick") return find([...PARALLEL_FILES].map((name) => `services/${name}`));

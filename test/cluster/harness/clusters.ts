@@ -9,6 +9,7 @@ import { mergeKubeconfigs } from "./kubeconfig.ts";
 import { createNetwork } from "./network.ts";
 import { findPolicyController } from "./overlay.ts";
 import { ManagedProcess } from "./processes.ts";
+import { findCilium, watchMachineSettings } from "./real-nodes/cilium.ts";
 import { addSystemImages } from "./real-nodes/system-images.ts";
 import type { Run } from "./runs.ts";
 import { createSites } from "./sites.ts";
@@ -56,6 +57,10 @@ export async function startClusters(
   const images = join(folder, "images");
   if (options.isBare) await buildImages(images, programs);
   if (options.hasOverlay) await findPolicyController(signal);
+  if (options.hasCilium) {
+    await findCilium();
+    parts.use(watchMachineSettings());
+  }
   const { hasRealNodes = false } = options;
   const network = parts.use(
     await (options.hasSites

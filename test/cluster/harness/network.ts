@@ -34,7 +34,7 @@ export interface Network extends AsyncDisposable {
  *
  * Each node has a route to every other node's pods. It also has a default route: without one, packets to the address of a
  * Service would be refused before kube-proxy's rules apply. The node program adds a route for each pod of its node; other
- * addresses of the node's pod range are unreachable. A cluster with an overlay has such routes only to the other clusters.
+ * addresses of the node's pod range are unreachable. A cluster with an overlay or Cilium has such routes only to the other clusters.
  * @param prefix prefix of the names of all namespaces
  */
 export async function createNetwork(
@@ -57,7 +57,8 @@ export async function createNetwork(
       writeResolvConf(namespace, nameServerOf(cluster, hasRealNodes), parts);
       await setForwarding(namespace);
       await connect(namespace, node, bridge);
-      const routed = cluster.hasOverlay ? nodes.filter((other) => !cluster.nodes.includes(other)) : nodes;
+      const hasTunnels = cluster.hasOverlay || cluster.hasCilium;
+      const routed = hasTunnels ? nodes.filter((other) => !cluster.nodes.includes(other)) : nodes;
       for (const other of routed) await addPodRoutes(namespace, node, other);
       if (cluster.hasOverlay) await addOverlay(namespace, node, cluster);
     }

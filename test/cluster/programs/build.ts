@@ -51,13 +51,15 @@ const KUBERNETES = [
 ] as const;
 export type Buildable = (typeof KUBERNETES)[number] | Exclude<keyof typeof GROUPS, "kubernetes" | System>;
 /** Groups of several programs that a test runs together. */
-type System = "karmada" | "fleet" | "flux";
+type System = "karmada" | "fleet" | "flux" | "cilium";
 
 /** Programs that are built together, from one Go module. */
 interface Group {
   readonly name: string;
   readonly module: string;
   readonly packages: readonly string[];
+  /** Build tags. */
+  readonly tags?: readonly string[];
   /** New names for programs that the compiler names after their folders. */
   readonly rename?: Readonly<Record<string, string>>;
   /** Whether the speed of the programs matters more than the time to build them. */
@@ -72,6 +74,7 @@ export const CLUSTER_API_MODULE = fileURLToPath(new URL("cluster-api/", import.m
 export const CERT_MANAGER_MODULE = fileURLToPath(new URL("cert-manager/", import.meta.url));
 export const KARMADA_FLEET_MODULE = fileURLToPath(new URL("karmada-fleet/", import.meta.url));
 export const FLUX_MODULE = fileURLToPath(new URL("flux/", import.meta.url));
+export const CILIUM_MODULE = fileURLToPath(new URL("cilium/", import.meta.url));
 const KUBE_ROUTER_MODULE = fileURLToPath(new URL("kube-router/", import.meta.url));
 const POOLS_MODULE = fileURLToPath(new URL("../pools/programs/go/", import.meta.url));
 const GROUPS = {
@@ -141,6 +144,14 @@ const GROUPS = {
     module: FLUX_MODULE,
     packages: ["github.com/fluxcd/kustomize-controller", "github.com/fluxcd/source-controller"],
   },
+  cilium: {
+    name: "cilium",
+    module: CILIUM_MODULE,
+    packages: ["daemon", "operator", "plugins/cilium-cni"].map((name) => `github.com/cilium/cilium/${name}`),
+    // The operator assigns pod ranges itself, and has no code for the clouds.
+    tags: ["ipam_provider_operator"],
+    rename: { daemon: "cilium-agent", operator: "cilium-operator" },
+  },
 } satisfies Readonly<Record<string, Group>>;
 
 /**
@@ -161,7 +172,7 @@ export async function buildProgram(
   return join(await buildGroup(group, version, report, signal), file);
 }
 
-/** Builds the programs of Karmada, Fleet or Flux unless they are in the cache. @returns their folder */
+/** Builds the programs of Karmada, Fleet, Flux or Cilium unless they are in the cache. @returns their folder */
 export function buildSystem(system: System, report: (text: string) => void): Promise<string> {
   return buildGroup(GROUPS[system], undefined, report, new AbortController().signal);
 }
@@ -174,7 +185,7 @@ function buildGroup(
 ): Promise<string> {
   const sources = sourcesOf(group);
   const key = createHash("sha256")
-    .update(JSON.stringify([sources, group.packages, version]))
+    .update(JSON.stringify([sources, group.packages, version, ...(group.tags ?? [])]))
     .digest("hex");
   return cached(`${group.name}-${key.slice(0, 16)}`, async (into) => {
     report(
@@ -243,7 +254,7 @@ async function compileKubernetes(version: string, into: string, signal: AbortSig
 }
 
 async function compile(
-  { packages, rename = {}, isOptimized }: Group,
+  { packages, tags = [], rename = {}, isOptimized }: Group,
   module: string,
   into: string,
   signal: AbortSignal,
@@ -253,7 +264,8 @@ async function compile(
   const kubernetes = /\bk8s\.io\/kubernetes (v\S+)/.exec(goMod)?.[1];
   const version = kubernetes && ` -X k8s.io/component-base/version.gitVersion=${kubernetes}`;
   const linkerFlags = `-s -w${version ?? ""}`;
-  const build = ["build", ...flags, ...(isOptimized ? OPTIMIZED_FLAGS : GO_FLAGS), "-ldflags", linkerFlags];
+  const compilerFlags = [`-tags=${tags.join()}`, ...(isOptimized ? OPTIMIZED_FLAGS : GO_FLAGS)];
+  const build = ["build", ...flags, ...compilerFlags, "-ldflags", linkerFlags];
   try {
     await run("nice", ["-n", "10", "go", ...build, "-o", `${into}/`, ...packages], {
       folder: module,

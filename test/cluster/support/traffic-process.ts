@@ -1,7 +1,7 @@
 /**
  * A client that sends requests continuously from the network namespace of a node, or from a pod. traffic.ts starts it.
  *
- * Usage: node traffic-process.ts [--every-ms MS] [--timeout-ms MS] KIND=HOST … where KIND is tcp, udp, flow, name or http.
+ * Usage: node traffic-process.ts [--every-ms MS] [--timeout-ms MS] KIND=HOST … where KIND is tcp, udp, flow, connected, name or http.
  *
  * It prints a line for each request: the start time (ms since 1970), the index of the target, the pod that answered or `-`, and for
  * a TCP connection its source port.
@@ -62,6 +62,29 @@ async function requestUdpOnce(host: string): Promise<string> {
   return requestUdp(socket, host).finally(() => socket.close());
 }
 
+/** Uses one connected UDP socket until the kernel reports an error for it, and then opens the next. */
+function connectedSender(host: string): Send {
+  let current: Socket | undefined;
+  const discard = (socket: Socket): void => {
+    if (current !== socket) return;
+    current = undefined;
+    socket.close();
+  };
+  const open = async (): Promise<Socket> => {
+    const socket = createSocket("udp4");
+    current = socket;
+    socket.on("error", () => discard(socket)).connect(PORT, host);
+    await once(socket, "connect");
+    return socket;
+  };
+  return async () => {
+    const socket = current ?? (await open());
+    socket.send("hi", (error) => error && discard(socket));
+    const answer = await once(socket, "message", { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    return String(answer[0]);
+  };
+}
+
 /** Looks the name up for each connection, and takes the first address, as most clients do. */
 async function requestByName(name: string, attempt: Attempt): Promise<string> {
   const [address] = await resolver.resolve4(name);
@@ -81,6 +104,7 @@ function senderOf(kind: string, host: string): Send {
     const socket = openUdp(); // Uses the same port for all requests.
     return () => requestUdp(socket, host);
   }
+  if (kind === "connected") return connectedSender(host);
   if (kind === "udp") return () => requestUdpOnce(host);
   return (attempt) => (kind === "name" ? requestByName : requestTcp)(host, attempt);
 }
@@ -100,7 +124,7 @@ async function keepSending(target: number, kind: string, send: Send): Promise<vo
       () => "-",
     );
     const recorded = pending.then((pod) => print(`${atMs} ${target} ${pod} ${attempt.sourcePort ?? 0}\n`));
-    if (kind === "flow") await recorded; // The socket can wait for only one answer at a time.
+    if (kind === "flow" || kind === "connected") await recorded; // The socket can wait for only one answer at a time.
     await sleep(EVERY_MS);
   }
 }

@@ -63,6 +63,7 @@ nft flush ruleset
 conntrack --flush 2> /dev/null
 
 [ $# = 0 ] || exec "$@"
+[ ! -d "$disk/cilium" ] || "${0%/*}/cilium.sh" "$disk/cilium"
 touch /run/booted
 containerd >> "$disk/../containerd-$name.log" 2>&1 &
 # The kubelet exits until containerd is ready and kubeadm has written its files.

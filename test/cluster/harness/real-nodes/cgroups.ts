@@ -4,6 +4,8 @@ import { HarnessError } from "../../errors.ts";
 import { waitFor } from "../../wait.ts";
 
 const ROOT = "/sys/fs/cgroup";
+/** On a machine with both versions, the hierarchy of version 2 is in this folder. It has no controllers. */
+const UNIFIED = "unified";
 /** delegate.sh moves the harness into this child of the cgroup in which it was started. */
 const HARNESS_CGROUP = "causeway-harness";
 const NEEDED_CONTROLLERS = ["cpu", "cpuset", "memory", "pids"];
@@ -17,13 +19,15 @@ const SETTINGS = {
 };
 
 /**
- * Returns the folders of this process's cgroups: one for each hierarchy of version 1, or else the one of version 2.
+ * Returns the folders of this process's cgroups: one for each hierarchy, of both versions.
  * @throws HarnessError if nodes cannot get their controllers there
  */
 export function ownCgroups(): readonly string[] {
   const entries = [...readFileSync("/proc/self/cgroup", "utf8").matchAll(/^\d+:(?:name=)?(.*?):(.*)$/gm)];
-  const version1 = entries.filter(([, controllers]) => controllers !== "");
-  if (version1.length > 0) return version1.map(([, controllers, path]) => join(ROOT, controllers!, path!));
+  if (entries.some(([, controllers]) => controllers !== ""))
+    return entries
+      .filter(([, controllers]) => controllers !== "" || existsSync(join(ROOT, UNIFIED)))
+      .map(([, controllers, path]) => join(ROOT, controllers || UNIFIED, path!));
   const own = join(ROOT, entries[0]![2]!);
   const folder = basename(own) === HARNESS_CGROUP ? dirname(own) : own;
   const enabled = readFileSync(join(folder, "cgroup.subtree_control"), "utf8").split(/\s/);
@@ -33,6 +37,11 @@ export function ownCgroups(): readonly string[] {
     `the cgroup ${folder} does not pass on ${missing.join(", ")}. Start the command with: ` +
       `systemd-run --scope --property Delegate=yes ${import.meta.dirname}/delegate.sh COMMAND`,
   );
+}
+
+/** Whether an existing cgroup is of version 2. */
+export function isVersion2(folder: string): boolean {
+  return existsSync(join(folder, "cgroup.controllers"));
 }
 
 export function createCgroup(folder: string): void {

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { stringify } from "yaml";
 import { POD_BRIDGE } from "../overlay.ts";
 import { API_PORT, type Site } from "../site.ts";
-import { familyOf, hostPort, type NodePlan, UPSTREAM_ADDRESS } from "../topology.ts";
+import { type ClusterPlan, familyOf, hostPort, type NodePlan, UPSTREAM_ADDRESS } from "../topology.ts";
 
 const KUBEADM = "kubeadm.k8s.io/v1beta4";
 export const PKI = "/etc/kubernetes/pki";
@@ -26,7 +26,7 @@ registry.mirrors."*".endpoint = ["http://${UPSTREAM_ADDRESS}"]
 /** Returns the files that every node has, by their paths. */
 export function nodeFiles(
   { name, podCidrs }: NodePlan,
-  hasOverlay: boolean,
+  { hasOverlay, hasCilium }: ClusterPlan,
 ): Readonly<Record<string, string>> {
   const ipam = {
     type: "host-local",
@@ -39,7 +39,8 @@ export function nodeFiles(
   const network = { cniVersion: "0.4.0", name: "pods", plugins: [{ ...plugin, ipam }] };
   return {
     "/etc/containerd/config.toml": CONTAINERD,
-    "/etc/cni/test.d/pods.conflist": JSON.stringify(network),
+    // Cilium writes its own file when it is ready.
+    ...(!hasCilium && { "/etc/cni/test.d/pods.conflist": JSON.stringify(network) }),
     "/etc/hosts": `127.0.0.1 localhost ${name}\n`,
     "/etc/resolv.conf": `nameserver ${UPSTREAM_ADDRESS}\n`,
     "/etc/machine-id": `${hash("md5", name)}\n`,
@@ -64,6 +65,7 @@ export function initConfiguration(site: Site, versions: Record<"etcd" | "coredns
     networking: { podSubnet: plan.podCidrs.join(), serviceSubnet: plan.serviceCidrs.join() },
     etcd: { local: { imageTag: `${versions.etcd}-0`, extraArgs: flags({ "unsafe-no-fsync": "true" }) } },
     dns: { imageTag: `v${versions.coredns}` },
+    ...(plan.hasCilium && { proxy: { disabled: true } }),
     apiServer: { certSANs: ["127.0.0.1"], extraArgs: flags({ "token-auth-file": `${PKI}/tokens.csv` }) },
     // The plan has the pod ranges of the nodes.
     controllerManager: { extraArgs: flags({ "leader-elect": "false", "allocate-node-cidrs": "false" }) },

@@ -5,11 +5,18 @@ import { waitFor } from "../../wait.ts";
 import type { Site } from "../site.ts";
 import { Supervised } from "../supervised.ts";
 import { kubeDnsAddress, type NodePlan } from "../topology.ts";
+import { Cilium } from "./cilium.ts";
 import { CONTAINERD_SOCKET, initConfiguration, joinConfiguration, nodeFiles, PKI } from "./configuration.ts";
 import { findPackages, Machine } from "./machine.ts";
 
 const CONFIGURATION = "/etc/kubeadm.yaml";
 const READY_WITHIN_MS = 300_000;
+
+interface NodeContents {
+  /** Files besides those that every node has, by their paths. */
+  readonly files: Readonly<Record<string, string>>;
+  readonly cilium: Cilium | undefined;
+}
 
 /** Creates a cluster with kubeadm, and waits until its nodes and its DNS are ready. */
 export async function startWithKubeadm(site: Site, authority: Authority, signal: AbortSignal): Promise<void> {
@@ -25,11 +32,16 @@ export async function startWithKubeadm(site: Site, authority: Authority, signal:
     [`${PKI}/ca.key`]: await authority.exportKey(),
     [`${PKI}/tokens.csv`]: readFileSync(site.writeTokens(), "utf8"),
   };
-  await addNode(site, first, "init", files, signal);
-  for (const node of others)
-    await addNode(site, node, "join", { [CONFIGURATION]: joinConfiguration(site, node) }, signal);
+  const cilium = plan.hasCilium ? await Cilium.create(site) : undefined;
+  await addNode(site, first, "init", { files, cilium }, signal);
+  for (const node of others) {
+    const joinFiles = { [CONFIGURATION]: joinConfiguration(site, node) };
+    await addNode(site, node, "join", { files: joinFiles, cilium }, signal);
+  }
   const isReady = async () => {
     await site.kubectl(["wait", "--for=condition=Ready", "nodes,pods", "--all", "-A"], { signal });
+    // Cilium translates a ClusterIP only for processes in the node's cgroup.
+    if (plan.hasCilium) return true;
     return site.runInside([
       "nslookup",
       "-timeout=1",
@@ -45,12 +57,12 @@ async function addNode(
   site: Site,
   node: NodePlan,
   command: "init" | "join",
-  files: Readonly<Record<string, string>>,
+  { files, cilium }: NodeContents,
   signal: AbortSignal,
 ): Promise<void> {
   const machine = new Machine(node.name, site.namespaceOf(node), site.folder, site.programs);
-  for (const [path, text] of Object.entries({ ...nodeFiles(node, site.plan.hasOverlay), ...files }))
-    machine.write(path, text);
+  const allFiles = { ...nodeFiles(node, site.plan), ...cilium?.nodeFiles(node), ...files };
+  for (const [path, text] of Object.entries(allFiles)) machine.write(path, text);
   const boot = machine.bootArguments(await findPackages());
   const options = { name: "kubelet", node, environment: machine.environment, keepsMounts: true };
   await machine.resetCgroups();
@@ -69,4 +81,5 @@ async function addNode(
   await machine.run(pid, ["kubeadm", command, `--config=${CONFIGURATION}`], wait);
   const patch = JSON.stringify({ spec: { podCIDR: node.podCidrs[0], podCIDRs: node.podCidrs } });
   await waitFor(`Node ${node.name}`, () => site.kubectl(["patch", "node", node.name, "-p", patch]), wait);
+  await cilium?.start(machine, node, wait);
 }

@@ -1,13 +1,15 @@
-import { existsSync, mkdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, readlinkSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type CommandOptions, run } from "../../commands.ts";
 import { log } from "../../log.ts";
 import { unpackDebian } from "../../programs/debian.ts";
 import type { Programs } from "../../programs/programs.ts";
 import { CGROUPS_FILE, Run } from "../runs.ts";
-import { createCgroup, ownCgroups, removeCgroups } from "./cgroups.ts";
+import { createCgroup, isVersion2, ownCgroups, removeCgroups } from "./cgroups.ts";
 
 const PACKAGES = ["containerd", "runc", "containernetworking-plugins", "conntrack", "nftables"];
+/** This file on the disk identifies the node's cgroup of version 2, for cilium.sh. */
+const CGROUP_INODE_FILE = "cgroup-inode.txt";
 /** Fails if the node cannot see its programs, or cannot run a container. */
 const TRIAL = `kubelet --version; cd /run; mkdir rootfs; mount --bind -o ro / rootfs; runc spec
   sed -i 's/"terminal": true/"terminal": false/; s/"sh"/"true"/' config.json; runc run trial < /dev/null`;
@@ -48,6 +50,8 @@ export class Machine {
   async resetCgroups(): Promise<void> {
     await removeCgroups(this.#cgroups);
     for (const folder of this.#cgroups) createCgroup(folder);
+    const version2 = this.#cgroups.find(isVersion2);
+    this.write(CGROUP_INODE_FILE, version2 === undefined ? "none" : String(statSync(version2).ino));
   }
 
   /** Returns the arguments with which `unshare` starts the node. When it is killed, all processes of the node end. */
