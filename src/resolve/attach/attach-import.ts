@@ -10,9 +10,14 @@ import { listAmbiguousPorts, listUnnamedMatches, matchPorts, unmatchedText } fro
 import { makeOffer, type Offer, type Selected } from "./offer.ts";
 import { findOwnExport } from "./own-pods.ts";
 
+export interface AttachedView extends ImportedService {
+  /** Set if other networks send this cluster's share of the traffic to the Service's external addresses. */
+  readonly isReachedFromOutside?: true;
+}
+
 export interface Attachment extends Omit<Selected, "view"> {
   /** Undefined if the Service gets no endpoints. */
-  readonly view: Selected["view"] | undefined;
+  readonly view: AttachedView | undefined;
   /** Whether the Service has endpoints of its own. They are the first cluster of `view`, and Causeway writes no slices for them. */
   readonly keepsOwn: boolean;
 }

@@ -696,6 +696,27 @@ test("the warning of externalTrafficPolicy: Local says that Cilium sends outside
   );
 });
 
+for (const isExported of [true, false]) {
+  const [kind, outside] = isExported ? ["is exported", [IN_NORTH]] : ["is not exported", [IN_WEST, IN_NORTH]];
+  test(`on Cilium, outside clients of a Service that ${kind} ${isExported ? "do not reach" : "reach"} the load balancer of another network`, async () => {
+    await using world = await attached({
+      isExported,
+      spec: { type: "LoadBalancer", externalTrafficPolicy: "Local" },
+    });
+    world.api.put(CRDS, { metadata: { name: "ciliumnodes.cilium.io" } });
+    world.setExport({ ...makeState(WEST, {}, [makeEndpoint(IN_WEST)]), backingPods: { ready: 1, total: 1 } });
+    world.api.put(SLICES, selectedPods("cart", []));
+    await world.settle();
+    const backends = listCiliumBackends(slicesOf(world, "cart"), CART);
+    const reached = (from: { readonly localTo?: string }) =>
+      chooseAsCilium(backends, { portName: "http", protocol: "TCP", family: "IPv4", ...from })
+        .map(({ address }) => address)
+        .sort();
+    assert.deepEqual(reached({}), [IN_WEST, IN_NORTH]);
+    assert.deepEqual(reached({ localTo: "east-1" }), outside);
+  });
+}
+
 test("a Service with GKE's groups keeps added endpoints for as long as they have its traffic", async () => {
   await using world = await attached();
   world.api.put(SLICES, selectedPods("cart", []));
