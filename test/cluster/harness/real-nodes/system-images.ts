@@ -7,6 +7,7 @@ import { addImage, OTHER_IMAGES } from "../images.ts";
 import { findPackages } from "./machine.ts";
 
 const PATH = "/usr/local/bin:/bin";
+const LIBRARY_INDEX = "/etc/ld.so.cache";
 const TEST_TOOLS = [
   "sh",
   "awk",
@@ -85,4 +86,6 @@ export async function copyLibraries(
   const listed = await run("sh", ["-c", 'ldd /bin/sh "$@" || true', "sh", ...programs], { environment });
   for (const library of new Set(listed.match(/\/\S+(?= \(0x)/g)))
     cpSync(library, join(layer, library.replace(packages, "")), { dereference: true });
+  // Without this index, the loader misses libraries outside its default folders, such as those of a GCC in /opt.
+  cpSync(LIBRARY_INDEX, join(layer, LIBRARY_INDEX));
 }
