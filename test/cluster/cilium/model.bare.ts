@@ -177,6 +177,8 @@ test("a connected UDP socket stays on a removed backend while another Service ha
     await createService(`${name}-other`, { ports: [port] });
     await writeSlice(`${name}-other`, port, [endpoint(first, condition)]);
   }
+  // A socket that connects before Cilium knows the Service never reaches a backend.
+  await untilRead();
   using traffic = client.send(targets);
   await untilAnswers(traffic, Object.fromEntries(cases.map(({ name }) => [name, [first]])));
 
