@@ -54,12 +54,15 @@ test("the reserve takes over while no daemon runs, and the local pod gets its tr
   // Only the daemon answers for the name.
   using traffic = client.send({ cart: `tcp=${(await east.serviceImport(SHOP, "cart"))!.spec.ips![0]}:80` });
   await untilAnswers(traffic, { cart: [local.address] });
-  await using _stopped = await stopDaemons(east);
   {
-    await using _unready = await local.unready();
-    await untilAnswers(traffic, { cart: [remote.address] });
+    await using _stopped = await stopDaemons(east);
+    {
+      await using _unready = await local.unready();
+      await untilAnswers(traffic, { cart: [remote.address] });
+    }
+    await untilAnswers(traffic, { cart: [local.address] });
   }
-  await untilAnswers(traffic, { cart: [local.address] });
+  await untilHealthy();
 });
 
 test("a drain moves the clients without a lost connection, and an undrain brings them back", async () => {
@@ -131,10 +134,8 @@ test("after a power loss, the node agent resets the connection of a gRPC client,
     });
     return (await startPods(cluster, SHOP, app, cluster.facts.nodes.slice(0, 1), pod))[0]!.name;
   };
-  await addPolicy(east, "pool", {
-    mode: "ActivePassive",
-    tiers: [{ type: "Clusters", clusters: [west.id] }],
-  });
+  const tiers = [west, east].map(({ id }) => ({ type: "Clusters", clusters: [id] }));
+  for (const cluster of [east, west]) await addPolicy(cluster, "pool", { mode: "ActivePassive", tiers });
   // East exports second, so that the client's connection leads to west.
   const exportServer = async (cluster: TestCluster) => {
     await startNode(cluster, "pool", [`${SOURCES}/server-process.ts`, cluster.id]);

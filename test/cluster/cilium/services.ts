@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { OWN_ENDPOINTS_LABEL } from "../../../src/model/well-known-labels.ts";
 import { until } from "../failures/staged/pods.ts";
 import { apply } from "../gitops/cluster-steps.ts";
-import { east, inSystem, SHOP, untilHealthy, west } from "../kubelet/shop.ts";
+import { east, inSystem, SHOP, west } from "../kubelet/shop.ts";
 import { resourcePath, type TestCluster } from "../support/test-cluster.ts";
 
 export const BOTH = "--contexts east,west";
@@ -52,16 +52,17 @@ export function untilHandedOver(name: string): Promise<void> {
   });
 }
 
-export async function stopDaemons(cluster: TestCluster): Promise<AsyncDisposable> {
-  await inSystem(cluster, "scale deployment causeway --replicas=0");
-  await until("the daemons to end", async () =>
-    assert.deepEqual(await cluster.pods("causeway-system", "app.kubernetes.io/name=causeway"), []),
-  );
+export async function stopDaemons(...clusters: readonly TestCluster[]): Promise<AsyncDisposable> {
+  const inAll = (command: string) => Promise.all(clusters.map((cluster) => inSystem(cluster, command)));
+  await inAll("scale deployment causeway --replicas=0");
+  for (const cluster of clusters)
+    await until("the daemons to end", async () =>
+      assert.deepEqual(await cluster.pods("causeway-system", "app.kubernetes.io/name=causeway"), []),
+    );
   return {
     [Symbol.asyncDispose]: async () => {
-      await inSystem(cluster, "scale deployment causeway --replicas=2");
-      await inSystem(cluster, "rollout status deployment causeway");
-      await untilHealthy();
+      await inAll("scale deployment causeway --replicas=2");
+      await inAll("rollout status deployment causeway");
     },
   };
 }
