@@ -84,7 +84,7 @@ test("all reports put the same precaution before a promotion, and none says that
 test("drain counts what already fails as whatif does, and does not refuse because of it", async () => {
   const count = /^✗ Without west, for the clients in 2 clusters: 2 services would have no endpoints/;
   await awaitCommand("status --context east", 2, /PeerSilent/);
-  await awaitCommand(`whatif west ${OTHERS}`, 2, count);
+  await awaitCommand(`whatif west ${OTHERS}`, 0, count, /shop\/cart: already so/);
   await expectCommand(`drain west --local ${OTHERS}`, 0, count, /\(2 already\)/, /✓ north: west is drained/);
   await expectCommand(`undrain west ${OTHERS}`, 0);
 });
