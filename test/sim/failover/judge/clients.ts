@@ -6,6 +6,7 @@ import { AnySchema, ClusterLoadAssignmentSchema } from "../../../../src/wire/gen
 import { addressesIn, decode } from "../../../dns/decode.ts";
 import { query } from "../../../dns/wire.ts";
 import {
+  backendsOfSlice,
   chooseAsCilium,
   type Frontend,
   keyOfBackend,
@@ -225,7 +226,12 @@ function byModel(name: keyof typeof MODELS, listed: readonly Backend[]): Choice 
 /** Adds a second choice if the order in which Cilium reads the slices matters. */
 function byCilium(outputs: Outputs, service: JsonObject, frontend: Frontend): readonly Choice[] {
   const slices = outputs.objectsOf(SLICES);
-  const kept = frontend.protocol === "UDP" ? listCiliumUdpFlowKeepers(slices, "packet") : [];
+  // The daemon must leave a slice whole while another Service uses it, for example as its last resort. That use is judged there.
+  const isAvoidable = (slice: JsonObject): boolean =>
+    listCiliumBackends([slice], keyOf(service)).length > 0 ||
+    backendsOfSlice(slice).every(({ state }) => state !== "active");
+  const kept =
+    frontend.protocol === "UDP" ? listCiliumUdpFlowKeepers(slices.filter(isAvoidable), "packet") : [];
   const choose = (ordered: readonly JsonObject[]) =>
     chooseAsCilium(listCiliumBackends(ordered, keyOf(service)), frontend);
   const [forward, reversed] = [choose(slices), choose(slices.toReversed())];
