@@ -12,7 +12,7 @@ import {
   repair,
   type StepCommand,
 } from "../../problems/step-commands.ts";
-import type { Peer, Problem } from "../inspect/status-report.ts";
+import type { Peer, Problem } from "../inspect/status/status-report.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import type { CheckFinding } from "./finding.ts";
 

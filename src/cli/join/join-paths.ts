@@ -7,7 +7,7 @@ import type { Member } from "../../setup/members.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
 import { findReplicas } from "../common/replicas.ts";
 import { oneLine, type Session } from "../common/session.ts";
-import { daemonTimeMs } from "../inspect/status-report.ts";
+import { daemonTimeMs } from "../inspect/status/status-report.ts";
 import { type Direction, directionLines } from "./direction-lines.ts";
 
 interface Cluster {

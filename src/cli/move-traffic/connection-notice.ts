@@ -16,8 +16,8 @@ import {
   OPTIONAL_TIMEOUT_MS,
   pastFailureLines,
   readOptionalHistories,
-} from "../inspect/history-lines.ts";
-import type { Peer } from "../inspect/status-report.ts";
+} from "../inspect/history/history-lines.ts";
+import type { Peer } from "../inspect/status/status-report.ts";
 import { clustersLeftBy, findLeft, keepLatest } from "./left-services.ts";
 import { oldPodsOf, readServerPods } from "./server-pods.ts";
 

@@ -8,7 +8,7 @@ import { namesText } from "../../problems/incident-text.ts";
 import { findWriteOutage, withFailedWrites } from "../../problems/unwritten-text.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
 import type { Session } from "../common/session.ts";
-import { readHistory } from "../inspect/history-lines.ts";
+import { readHistory } from "../inspect/history/history-lines.ts";
 import {
   type ClientName,
   findDrained,

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { shellCommand } from "../../../src/cli/common/text.ts";
-import type { StatusReport } from "../../../src/cli/inspect/status-report.ts";
+import type { StatusReport } from "../../../src/cli/inspect/status/status-report.ts";
 import { junitReport } from "../../../src/cli/verify/junit.ts";
 import type { HttpSources } from "../../../src/http/server.ts";
 import { facts, member } from "../../http/facts.ts";

@@ -1,7 +1,7 @@
 /** Tests what is reported about a daemon that cannot write to Kubernetes, or that has never connected to a member. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findSeparateGroups } from "../../../src/cli/inspect/separate-groups.ts";
+import { findSeparateGroups } from "../../../src/cli/inspect/status/separate-groups.ts";
 import { buildOverview } from "../../../src/http/page/overview.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
 import { parseServiceName } from "../../../src/model/names.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { PROJECT } from "../../../deploy/release/project.ts";
-import type { StatusReport } from "../../../src/cli/inspect/status-report.ts";
+import type { StatusReport } from "../../../src/cli/inspect/status/status-report.ts";
 import { commandsOf } from "../../clients/documents.ts";
 import { IMAGE } from "../harness/images.ts";
 import { ORDERS, type Shell, WAIT } from "../install/user.ts";

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { type Health, healthOf, worstOf } from "../../../src/cli/common/health.ts";
 import { healthOfForecast } from "../../../src/cli/inspect/forecast.ts";
 import { reportNamespace } from "../../../src/cli/inspect/namespace-report.ts";
-import { readServices } from "../../../src/cli/inspect/service-rows.ts";
+import { readServices } from "../../../src/cli/inspect/services/service-rows.ts";
 import type { Kubectl } from "../../../src/cli/kubectl.ts";
 import { sumFacts } from "../../../src/http/metrics/import-sums.ts";
 import { buildOverview } from "../../../src/http/page/overview.ts";

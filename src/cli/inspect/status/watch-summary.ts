@@ -1,5 +1,5 @@
-import type { Answer } from "../common/session.ts";
-import type { NamespaceReport } from "./namespace-report.ts";
+import type { Answer } from "../../common/session.ts";
+import type { NamespaceReport } from "../namespace-report.ts";
 import {
   attachedRows,
   exportRows,

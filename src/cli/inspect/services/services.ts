@@ -1,25 +1,25 @@
-import { FILTER_NAMES, FILTERS, passes, type ServiceRow } from "../../http/status/service-states.ts";
-import { byText } from "../../model/names.ts";
+import { FILTER_NAMES, FILTERS, passes, type ServiceRow } from "../../../http/status/service-states.ts";
+import { byText } from "../../../model/names.ts";
 import {
   type ContextSummary,
   listCutOffs,
   summarizeContext,
   viewContexts,
-} from "../../problems/contexts/context-views.ts";
-import { neverConnectedText } from "../../problems/incident-text.ts";
-import type { Problem } from "../../problems/problem.ts";
-import { lacksPermission } from "../../setup/api-error.ts";
-import { usageError } from "../../setup/usage-error.ts";
-import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
-import { DaemonDownError } from "../common/daemon-client.ts";
-import { parseChoices, parseNamespace } from "../common/flags.ts";
-import { type Health, worstOf } from "../common/health.ts";
-import { warnOfDuplicatesIn } from "../common/identities.ts";
-import { whyNoNamespace } from "../common/names.ts";
-import { withReplicaProblems } from "../common/replica-problems.ts";
-import { type Answer, noAnswerLines, type Session } from "../common/session.ts";
-import { countText, MARKS } from "../common/text.ts";
-import { screen } from "../output.ts";
+} from "../../../problems/contexts/context-views.ts";
+import { neverConnectedText } from "../../../problems/incident-text.ts";
+import type { Problem } from "../../../problems/problem.ts";
+import { lacksPermission } from "../../../setup/api-error.ts";
+import { usageError } from "../../../setup/usage-error.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../../common/command.ts";
+import { DaemonDownError } from "../../common/daemon-client.ts";
+import { parseChoices, parseNamespace } from "../../common/flags.ts";
+import { type Health, worstOf } from "../../common/health.ts";
+import { warnOfDuplicatesIn } from "../../common/identities.ts";
+import { whyNoNamespace } from "../../common/names.ts";
+import { withReplicaProblems } from "../../common/replica-problems.ts";
+import { type Answer, noAnswerLines, type Session } from "../../common/session.ts";
+import { countText, MARKS } from "../../common/text.ts";
+import { screen } from "../../output.ts";
 import { type ClusterServices, mergeServices, readServices, withProblems } from "./service-rows.ts";
 import { serviceTable } from "./service-table.ts";
 

@@ -1,7 +1,7 @@
-import { type CellMark, type ServiceRow, STATE_NAMES } from "../../http/status/service-states.ts";
-import { namesText } from "../../problems/incident-text.ts";
-import type { TextLine } from "../common/printer.ts";
-import { MARKS } from "../common/text.ts";
+import { type CellMark, type ServiceRow, STATE_NAMES } from "../../../http/status/service-states.ts";
+import { namesText } from "../../../problems/incident-text.ts";
+import type { TextLine } from "../../common/printer.ts";
+import { MARKS } from "../../common/text.ts";
 
 const SIGNS: Readonly<Record<CellMark | "notImported", readonly [sign: string, meaning: string]>> = {
   primary: ["P", "primary"],

@@ -1,14 +1,14 @@
 /** What `explain` says about other members: that their exports are refused, or that they may have been promoted. */
-import type { RefusedExport } from "../../http/refused-exports.ts";
-import type { StatusDocument } from "../../http/status/status-text.ts";
-import { isMember, isOutOfContact, type MissingGrant } from "../../model/member.ts";
-import { namespaceOf, type ServiceName } from "../../model/names.ts";
-import type { ProblemCode } from "../../model/problems.ts";
-import { nextStepOf, wordsOf } from "../../problems/next-step.ts";
-import type { Problem } from "../../problems/problem.ts";
-import { grantCommand } from "../../problems/step-commands.ts";
-import type { Explanation } from "../../resolve/report/explain/explain.ts";
-import type { Session } from "../common/session.ts";
+import type { RefusedExport } from "../../../http/refused-exports.ts";
+import type { StatusDocument } from "../../../http/status/status-text.ts";
+import { isMember, isOutOfContact, type MissingGrant } from "../../../model/member.ts";
+import { namespaceOf, type ServiceName } from "../../../model/names.ts";
+import type { ProblemCode } from "../../../model/problems.ts";
+import { nextStepOf, wordsOf } from "../../../problems/next-step.ts";
+import type { Problem } from "../../../problems/problem.ts";
+import { grantCommand } from "../../../problems/step-commands.ts";
+import type { Explanation } from "../../../resolve/report/explain/explain.ts";
+import type { Session } from "../../common/session.ts";
 
 /**
  * The problems of the members whose export of a service is refused. A member can lack several namespaces, so each problem gets

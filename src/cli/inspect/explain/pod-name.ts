@@ -1,13 +1,13 @@
 /** What `explain` says about the name of a pod below a Service with the mode `all-pods`. */
-import { byText, namespaceOf } from "../../model/names.ts";
-import { addressLabel } from "../../model/network/address.ts";
-import { findNamedPod } from "../../resolve/report/explain/named-pods.ts";
-import { isForbidden } from "../../setup/api-error.ts";
-import { listText } from "../../text/printable.ts";
-import { type ClientName, formatName } from "../common/client-name.ts";
-import type { Kubectl } from "../kubectl.ts";
+import { byText, namespaceOf } from "../../../model/names.ts";
+import { addressLabel } from "../../../model/network/address.ts";
+import { findNamedPod } from "../../../resolve/report/explain/named-pods.ts";
+import { isForbidden } from "../../../setup/api-error.ts";
+import { listText } from "../../../text/printable.ts";
+import { type ClientName, formatName } from "../../common/client-name.ts";
+import type { Kubectl } from "../../kubectl.ts";
+import { type ListedPod, readPodSet } from "../pod-sets.ts";
 import { describeNamedPod, type KnownFacts, type NameProblem } from "./explained-name.ts";
-import { type ListedPod, readPodSet } from "./pod-sets.ts";
 
 const MAX_LISTED_NAMES = 10;
 

@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from "node:util";
-import { CLI_COMMAND } from "../../config/command-names.ts";
-import { kindOf, SEVERITIES } from "../../model/problems.ts";
-import { foldProblems, type Incident, UNVERIFIED_CLUSTER } from "../../problems/causes.ts";
-import { listEffects, namesText, objectsText } from "../../problems/incident-text.ts";
-import { commandOf, nextStepOf } from "../../problems/next-step.ts";
-import type { Problem } from "../../problems/problem.ts";
-import { CHECK_BOTH, CHECK_THERE } from "../../problems/step-commands.ts";
-import { describeObjects, groupProblems, sourcesText } from "../common/equal-results.ts";
-import { findPrimaryLines, type Reporter } from "../common/primary-lines.ts";
-import type { Session } from "../common/session.ts";
-import { MARKS, shorten } from "../common/text.ts";
+import { CLI_COMMAND } from "../../../config/command-names.ts";
+import { kindOf, SEVERITIES } from "../../../model/problems.ts";
+import { foldProblems, type Incident, UNVERIFIED_CLUSTER } from "../../../problems/causes.ts";
+import { listEffects, namesText, objectsText } from "../../../problems/incident-text.ts";
+import { commandOf, nextStepOf } from "../../../problems/next-step.ts";
+import type { Problem } from "../../../problems/problem.ts";
+import { CHECK_BOTH, CHECK_THERE } from "../../../problems/step-commands.ts";
+import { describeObjects, groupProblems, sourcesText } from "../../common/equal-results.ts";
+import { findPrimaryLines, type Reporter } from "../../common/primary-lines.ts";
+import type { Session } from "../../common/session.ts";
+import { MARKS, shorten } from "../../common/text.ts";
 
 /** Limits the output: one failure can affect thousands of services, and their problems would push the cause off the screen. */
 export const MAX_LINES_PER_KIND = 5;

@@ -1,16 +1,16 @@
 /** What `explain` concludes from the Service that has the name of an import in the same cluster. */
 
-import { CLI_COMMAND } from "../../config/command-names.ts";
-import { parseAttachMode } from "../../model/attached-service.ts";
-import { isDnsLabel, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
-import { ATTACH_MODE_ANNOTATION } from "../../model/well-known-labels.ts";
-import type { Service } from "../../setup/object-types.ts";
-import { fields, text } from "../../text/json.ts";
-import { readAttachedImports } from "../common/attached-import.ts";
-import { CLUSTER_ZONE, formatName, readingsOf } from "../common/client-name.ts";
-import { findSwapped } from "../common/names.ts";
-import type { Session } from "../common/session.ts";
-import type { Kubectl } from "../kubectl.ts";
+import { CLI_COMMAND } from "../../../config/command-names.ts";
+import { parseAttachMode } from "../../../model/attached-service.ts";
+import { isDnsLabel, nameOf, namespaceOf, type ServiceName } from "../../../model/names.ts";
+import { ATTACH_MODE_ANNOTATION } from "../../../model/well-known-labels.ts";
+import type { Service } from "../../../setup/object-types.ts";
+import { fields, text } from "../../../text/json.ts";
+import { readAttachedImports } from "../../common/attached-import.ts";
+import { CLUSTER_ZONE, formatName, readingsOf } from "../../common/client-name.ts";
+import { findSwapped } from "../../common/names.ts";
+import type { Session } from "../../common/session.ts";
+import type { Kubectl } from "../../kubectl.ts";
 import { matchDomain } from "./cluster-domain.ts";
 import {
   checkServedName,

@@ -1,8 +1,8 @@
 /** Finds out whether a name's zone is the domain of the cluster. That is `cluster.local`, unless an administrator has changed it. */
-import { argumentsOf, CorefileError, named } from "../../setup/cluster-dns/corefile.ts";
-import { findClusterDns } from "../../setup/cluster-dns/find-servers.ts";
-import { readConfiguration, type ServerBlock, zonesOf } from "../../setup/cluster-dns/server-blocks.ts";
-import type { Kubectl } from "../kubectl.ts";
+import { argumentsOf, CorefileError, named } from "../../../setup/cluster-dns/corefile.ts";
+import { findClusterDns } from "../../../setup/cluster-dns/find-servers.ts";
+import { readConfiguration, type ServerBlock, zonesOf } from "../../../setup/cluster-dns/server-blocks.ts";
+import type { Kubectl } from "../../kubectl.ts";
 import type { KnownFacts } from "./explained-name.ts";
 
 /**

@@ -1,7 +1,7 @@
-import { isMember } from "../../model/member.ts";
-import { namesText } from "../../problems/incident-text.ts";
-import { groupOverlapping } from "../common/group-overlapping.ts";
-import type { Session } from "../common/session.ts";
+import { isMember } from "../../../model/member.ts";
+import { namesText } from "../../../problems/incident-text.ts";
+import { groupOverlapping } from "../../common/group-overlapping.ts";
+import type { Session } from "../../common/session.ts";
 import type { StatusReport } from "./status-report.ts";
 
 type Report = Pick<StatusReport, "self" | "peers" | "neverConnected"> & { readonly context: string };

@@ -1,16 +1,16 @@
 /** Reads and prints the history, for `history`, `explain` and `status`. */
 
-import { DAY_MS, isFailure, MAX_NAMES } from "../../history/entry.ts";
-import { entryLine } from "../../history/history-text.ts";
-import type { HistoryDocument, HistoryQuery } from "../../history/report.ts";
-import { combineHistories, type Row } from "../../history/rows.ts";
-import type { ServiceName } from "../../model/names.ts";
-import { timeText } from "../../runtime/format-time.ts";
-import { listText } from "../../text/printable.ts";
-import { type DaemonClient, parseResponse } from "../common/daemon-client.ts";
-import { withSources } from "../common/equal-results.ts";
-import type { Line } from "../common/printer.ts";
-import type { Session } from "../common/session.ts";
+import { DAY_MS, isFailure, MAX_NAMES } from "../../../history/entry.ts";
+import { entryLine } from "../../../history/history-text.ts";
+import type { HistoryDocument, HistoryQuery } from "../../../history/report.ts";
+import { combineHistories, type Row } from "../../../history/rows.ts";
+import type { ServiceName } from "../../../model/names.ts";
+import { timeText } from "../../../runtime/format-time.ts";
+import { listText } from "../../../text/printable.ts";
+import { type DaemonClient, parseResponse } from "../../common/daemon-client.ts";
+import { withSources } from "../../common/equal-results.ts";
+import type { Line } from "../../common/printer.ts";
+import type { Session } from "../../common/session.ts";
 
 export type ContextHistory = HistoryDocument & { readonly context: string };
 

@@ -1,40 +1,40 @@
-import { type RefusedExport, readRefusedExports } from "../../http/refused-exports.ts";
-import type { StatusDocument } from "../../http/status/status-text.ts";
-import { decodeReason } from "../../model/drain-reason.ts";
-import { namespaceOf, type ServiceName } from "../../model/names.ts";
-import type { ProblemCode } from "../../model/problems.ts";
-import { findRoots } from "../../problems/causes.ts";
+import { type RefusedExport, readRefusedExports } from "../../../http/refused-exports.ts";
+import type { StatusDocument } from "../../../http/status/status-text.ts";
+import { decodeReason } from "../../../model/drain-reason.ts";
+import { namespaceOf, type ServiceName } from "../../../model/names.ts";
+import type { ProblemCode } from "../../../model/problems.ts";
+import { findRoots } from "../../../problems/causes.ts";
 import {
   type ContextView,
   listCutOffs,
   summarizeContext,
   viewContexts,
-} from "../../problems/contexts/context-views.ts";
-import { clustersetKey } from "../../problems/duplicate-ids.ts";
-import { causeText, neverConnectedText } from "../../problems/incident-text.ts";
-import { findWriteOutage } from "../../problems/unwritten-text.ts";
-import { attachedObject } from "../../resolve/report/attachment-report.ts";
-import type { Explanation } from "../../resolve/report/explain/explain.ts";
-import { explanationText, podExplanationLines } from "../../resolve/report/explain/explain-text.ts";
-import { listText } from "../../text/printable.ts";
-import { escapeStrings } from "../../text/safe-text.ts";
-import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
-import { type DaemonClient, parseResponse } from "../common/daemon-client.ts";
-import { type Health, healthOf, worstOf } from "../common/health.ts";
-import { warnOfDuplicatesIn } from "../common/identities.ts";
-import { listServices, withServiceSuggestion } from "../common/names.ts";
-import type { Line } from "../common/printer.ts";
-import { type Answer, answerLines, type Session } from "../common/session.ts";
-import { readSidecars, sidecarNotice } from "../common/sidecar-notice.ts";
-import { MARKS, markOf } from "../common/text.ts";
-import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
+} from "../../../problems/contexts/context-views.ts";
+import { clustersetKey } from "../../../problems/duplicate-ids.ts";
+import { causeText, neverConnectedText } from "../../../problems/incident-text.ts";
+import { findWriteOutage } from "../../../problems/unwritten-text.ts";
+import { attachedObject } from "../../../resolve/report/attachment-report.ts";
+import type { Explanation } from "../../../resolve/report/explain/explain.ts";
+import { explanationText, podExplanationLines } from "../../../resolve/report/explain/explain-text.ts";
+import { listText } from "../../../text/printable.ts";
+import { escapeStrings } from "../../../text/safe-text.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../../common/command.ts";
+import { type DaemonClient, parseResponse } from "../../common/daemon-client.ts";
+import { type Health, healthOf, worstOf } from "../../common/health.ts";
+import { warnOfDuplicatesIn } from "../../common/identities.ts";
+import { listServices, withServiceSuggestion } from "../../common/names.ts";
+import type { Line } from "../../common/printer.ts";
+import { type Answer, answerLines, type Session } from "../../common/session.ts";
+import { readSidecars, sidecarNotice } from "../../common/sidecar-notice.ts";
+import { MARKS, markOf } from "../../common/text.ts";
+import { queryDaemonOrObjects } from "../daemon-or-objects.ts";
+import { lastChangeLines } from "../history/history-lines.ts";
+import { type NamespaceReport, reportService, serviceLines } from "../namespace-report.ts";
+import { allPrimaryLines, findPeerContexts, nextStepLine } from "../status/problem-lines.ts";
+import type { Problem } from "../status/status-report.ts";
 import { grantLine, listRefusals, listSilentStandbys } from "./explain-members.ts";
 import { type KnownFacts, type NameProblem, resolveOperand } from "./explained-name.ts";
-import { lastChangeLines } from "./history-lines.ts";
 import { findNameProblem, suggestNextStep } from "./local-service.ts";
-import { type NamespaceReport, reportService, serviceLines } from "./namespace-report.ts";
-import { allPrimaryLines, findPeerContexts, nextStepLine } from "./problem-lines.ts";
-import type { Problem } from "./status-report.ts";
 
 const HELP = `Shows where new connections to a service go, and why each endpoint is used or not. The name is that of an import or of an
 attached Service. For a DNS name, also in a URL, it says whether the name works. For the name of a pod, it describes that pod.

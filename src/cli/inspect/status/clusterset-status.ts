@@ -1,14 +1,14 @@
 /** The text of `status` for several contexts. */
 
-import { isInContact, isMember } from "../../model/member.ts";
-import { byText } from "../../model/names.ts";
-import { movedText, namesText } from "../../problems/incident-text.ts";
-import { membersWithoutContext, unaskedLines } from "../common/clusterset.ts";
-import { countHealth, linesByObject, withSources } from "../common/equal-results.ts";
-import { worstOf } from "../common/health.ts";
-import type { Line } from "../common/printer.ts";
-import { type Answer, noAnswerLines, type Session } from "../common/session.ts";
-import { MARKS, shorten } from "../common/text.ts";
+import { isInContact, isMember } from "../../../model/member.ts";
+import { byText } from "../../../model/names.ts";
+import { movedText, namesText } from "../../../problems/incident-text.ts";
+import { membersWithoutContext, unaskedLines } from "../../common/clusterset.ts";
+import { countHealth, linesByObject, withSources } from "../../common/equal-results.ts";
+import { worstOf } from "../../common/health.ts";
+import type { Line } from "../../common/printer.ts";
+import { type Answer, noAnswerLines, type Session } from "../../common/session.ts";
+import { MARKS, shorten } from "../../common/text.ts";
 import {
   allPrimaryLines,
   listIncidents,

@@ -1,25 +1,25 @@
-import { listOutlines, type StatusSummary, withSummary } from "../../http/status/status-summary.ts";
-import { attemptsText, type StatusDocument } from "../../http/status/status-text.ts";
-import { type DataPlaneStatus, rowOf } from "../../model/data-plane.ts";
-import { isInContact, isMember } from "../../model/member.ts";
-import { PATH_TEXTS } from "../../model/path.ts";
-import { drainText } from "../../model/restriction.ts";
-import { movedText } from "../../problems/incident-text.ts";
-import { findMoves, type Moves } from "../../problems/moves.ts";
-import { isRelevantTo } from "../../problems/problem.ts";
-import { findWriteOutage } from "../../problems/unwritten-text.ts";
-import { type Load, loadText } from "../../resolve/forecast/load.ts";
-import { attachmentCells } from "../../resolve/report/attachment-report.ts";
-import { RESERVE_LIMITS } from "../../resolve/report/explain/reserve-limits.ts";
-import { splitText } from "../../resolve/traffic/shares.ts";
-import { durationText } from "../../runtime/format-time.ts";
-import { listText } from "../../text/printable.ts";
-import type { AnyStatus } from "../common/daemon-client.ts";
-import type { Result } from "../common/equal-results.ts";
-import { type Health, healthOf, worstOf } from "../common/health.ts";
-import type { Line } from "../common/printer.ts";
-import type { Session } from "../common/session.ts";
-import { countText, MARKS, shorten } from "../common/text.ts";
+import { listOutlines, type StatusSummary, withSummary } from "../../../http/status/status-summary.ts";
+import { attemptsText, type StatusDocument } from "../../../http/status/status-text.ts";
+import { type DataPlaneStatus, rowOf } from "../../../model/data-plane.ts";
+import { isInContact, isMember } from "../../../model/member.ts";
+import { PATH_TEXTS } from "../../../model/path.ts";
+import { drainText } from "../../../model/restriction.ts";
+import { movedText } from "../../../problems/incident-text.ts";
+import { findMoves, type Moves } from "../../../problems/moves.ts";
+import { isRelevantTo } from "../../../problems/problem.ts";
+import { findWriteOutage } from "../../../problems/unwritten-text.ts";
+import { type Load, loadText } from "../../../resolve/forecast/load.ts";
+import { attachmentCells } from "../../../resolve/report/attachment-report.ts";
+import { RESERVE_LIMITS } from "../../../resolve/report/explain/reserve-limits.ts";
+import { splitText } from "../../../resolve/traffic/shares.ts";
+import { durationText } from "../../../runtime/format-time.ts";
+import { listText } from "../../../text/printable.ts";
+import type { AnyStatus } from "../../common/daemon-client.ts";
+import type { Result } from "../../common/equal-results.ts";
+import { type Health, healthOf, worstOf } from "../../common/health.ts";
+import type { Line } from "../../common/printer.ts";
+import type { Session } from "../../common/session.ts";
+import { countText, MARKS, shorten } from "../../common/text.ts";
 import {
   allPrimaryLines,
   listIncidents,

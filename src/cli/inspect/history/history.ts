@@ -1,15 +1,15 @@
-import { listNotes } from "../../history/history-text.ts";
-import type { HistoryDocument } from "../../history/report.ts";
-import { combineHistories } from "../../history/rows.ts";
-import { DaemonError } from "../../model/errors.ts";
-import type { ServiceName } from "../../model/names.ts";
-import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
-import type { DaemonClient } from "../common/daemon-client.ts";
-import { parseNamespace } from "../common/flags.ts";
-import { type Health, worstOf } from "../common/health.ts";
-import { checkEqualIds } from "../common/identities.ts";
-import { listServices, resolveService, withServiceSuggestion } from "../common/names.ts";
-import { noAnswerLines } from "../common/session.ts";
+import { listNotes } from "../../../history/history-text.ts";
+import type { HistoryDocument } from "../../../history/report.ts";
+import { combineHistories } from "../../../history/rows.ts";
+import { DaemonError } from "../../../model/errors.ts";
+import type { ServiceName } from "../../../model/names.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../../common/command.ts";
+import type { DaemonClient } from "../../common/daemon-client.ts";
+import { parseNamespace } from "../../common/flags.ts";
+import { type Health, worstOf } from "../../common/health.ts";
+import { checkEqualIds } from "../../common/identities.ts";
+import { listServices, resolveService, withServiceSuggestion } from "../../common/names.ts";
+import { noAnswerLines } from "../../common/session.ts";
 import { historyTable, nameHistories, readHistory } from "./history-lines.ts";
 import { cutBefore, parseSince, requirePast } from "./history-since.ts";
 

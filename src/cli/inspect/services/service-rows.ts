@@ -7,13 +7,13 @@ import {
   type Standby,
   withService,
   worstState,
-} from "../../http/status/service-states.ts";
-import type { NeverConnected, StatusDocument } from "../../http/status/status-text.ts";
-import { isMember } from "../../model/member.ts";
-import { byText } from "../../model/names.ts";
-import { isRelevantTo, type Problem } from "../../problems/problem.ts";
-import { attachedObject } from "../../resolve/report/attachment-report.ts";
-import { type Health, healthOf, worstOf } from "../common/health.ts";
+} from "../../../http/status/service-states.ts";
+import type { NeverConnected, StatusDocument } from "../../../http/status/status-text.ts";
+import { isMember } from "../../../model/member.ts";
+import { byText } from "../../../model/names.ts";
+import { isRelevantTo, type Problem } from "../../../problems/problem.ts";
+import { attachedObject } from "../../../resolve/report/attachment-report.ts";
+import { type Health, healthOf, worstOf } from "../../common/health.ts";
 
 const STANDBYS: readonly Standby[] = ["none", "byPromote", "automatic"];
 

@@ -1,8 +1,8 @@
 /** The option `--since` of `history`. */
-import { type HistoryDocument, reaches } from "../../history/report.ts";
-import { timeText } from "../../runtime/format-time.ts";
-import { usageError } from "../../setup/usage-error.ts";
-import { readSeconds } from "../options.ts";
+import { type HistoryDocument, reaches } from "../../../history/report.ts";
+import { timeText } from "../../../runtime/format-time.ts";
+import { usageError } from "../../../setup/usage-error.ts";
+import { readSeconds } from "../../options.ts";
 
 /** A daemon applies an age itself. The command applies a time, so that neither the login nor its own clock can shift it. */
 export type Since =

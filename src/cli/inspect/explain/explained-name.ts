@@ -1,10 +1,10 @@
 /** Finds the service in the name that `explain` receives, and says whether that name works. */
-import type { ServiceName } from "../../model/names.ts";
-import type { NameLookup } from "../../model/network/name-lookup.ts";
-import type { Severity } from "../../model/problems.ts";
-import type { Explanation } from "../../resolve/report/explain/explain.ts";
-import { findNamedPod, type NamedPod, stateOfPod } from "../../resolve/report/explain/named-pods.ts";
-import { listText } from "../../text/printable.ts";
+import type { ServiceName } from "../../../model/names.ts";
+import type { NameLookup } from "../../../model/network/name-lookup.ts";
+import type { Severity } from "../../../model/problems.ts";
+import type { Explanation } from "../../../resolve/report/explain/explain.ts";
+import { findNamedPod, type NamedPod, stateOfPod } from "../../../resolve/report/explain/named-pods.ts";
+import { listText } from "../../../text/printable.ts";
 import {
   CLUSTER_ZONE,
   type ClientName,
@@ -12,9 +12,9 @@ import {
   formatName,
   readingsOf,
   splitAddress,
-} from "../common/client-name.ts";
-import { listServices, resolveService } from "../common/names.ts";
-import type { Session } from "../common/session.ts";
+} from "../../common/client-name.ts";
+import { listServices, resolveService } from "../../common/names.ts";
+import type { Session } from "../../common/session.ts";
 
 /** A remark on the DNS name that the user has given. The field names are a public interface. */
 export interface NameProblem {
