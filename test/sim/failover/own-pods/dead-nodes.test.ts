@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NodeChecks } from "../../../../src/daemon/pipeline/node-checks.ts";
+import { parseServiceName } from "../../../../src/model/names.ts";
 import type { HostPort } from "../../../../src/model/network/host-port.ts";
 import { ATTACH_ANNOTATION } from "../../../../src/model/well-known-labels.ts";
 import { foldProblems } from "../../../../src/problems/causes.ts";
@@ -156,3 +157,18 @@ test("under an egress policy on the daemon, the silence of the nodes is the caus
     [["NodeCheckInconclusive", [WEB, CART]]],
   );
 });
+
+for (const ageSeconds of [20, 50, 80])
+  test(`clients leave a hidden node with nine services at its next check, if it dies after ${ageSeconds} s`, async () => {
+    await using scene = await startWithNodes({
+      cart: podsOn(1, 1, 2, 3),
+      prepare: (each) => {
+        each.checksNodes = true;
+        for (let at = 2; at <= 9; at++) each.export(parseServiceName(`shop/s${at}`), podsOn(at, 1, 2, 3), []);
+        each.network.fail(({ host }) => host === "192.168.3.1");
+      },
+    });
+    await scene.run(ageSeconds * 1_000);
+    scene.network.fail(isOnThirdMachine);
+    await expectLeft(scene, "10.1.3.1", 35_000);
+  });

@@ -127,6 +127,18 @@ test("a silent witness moves nothing while a pod of another service of a hidden 
   await expectAtHome(scene, PODS);
 });
 
+test("a silent witness moves nothing if packets are lost, and only the first of a namespace's nine services responds", async () => {
+  await using scene = await start({
+    prepare: (each) => {
+      for (let at = 2; at <= 9; at++) each.export(parseServiceName(`shop/s${at}`), podsOn(at, ...NODES), []);
+      each.network.fail((address) => isTenant(address) && !address.host.endsWith(".1"));
+    },
+  });
+  scene.network.fail(isWitnessOn(3));
+  scene.network.lossRatio = 0.03;
+  await expectAtHome(scene, PODS, 300_000);
+});
+
 test("witnesses that are replaced at new addresses move nothing behind a default deny, and find a later fault", async () => {
   await using scene = await startBehindDeny();
   let witnesses = NODES.map(witnessOn);
