@@ -76,7 +76,10 @@ for (const [name, [local, west]] of Object.entries(OVERLAPS))
   test(`no client reaches another application with ${name}`, async () => {
     await using scene = await startWith(local, west);
     await runWithRestart(scene, () => assertNoOtherApplication(scene));
-    assert.match(messageOf(scene, "PodRangesOverlap"), /3 endpoints .* TCP port 7301; otherwise translate/);
+    assert.match(
+      messageOf(scene, "PodRangesOverlap"),
+      /3 endpoints .* TCP port 7301, or set podRanges to none; otherwise translate/,
+    );
     assert.doesNotMatch(messageOf(scene, "PathNotVerified"), /set podRanges/);
   });
 
