@@ -295,7 +295,7 @@ test("explain, whatif, drain and promote say what happens to the names of pods w
     `drain west --service shop/db --yes ${ALL}`,
     0,
     /NAMES +Service shop\/db: it would keep listing the drained pods of west \(db-0, db-1\)/,
-    /shop\/db: new connections still go there/,
+    /shop\/db: new connections still go to the drained pods/,
   );
   await awaitCommand(`explain db-1.${NAME} --context east`, 0, /cluster\.local at 10\.20\..* in west: ready/);
   await awaitCommand(

@@ -183,7 +183,7 @@ test("whatif, drain and the history say that the clients of named pods do not mo
     `drain east --yes ${CONTEXTS}`,
     0,
     /NAMES +shop\/kafka: 1 of 3 named pods \(kafka-0.east\) would stay in use: clients that use their names do not move/,
-    /shop\/kafka: new connections still go there/,
+    /shop\/kafka: new connections still go to the drained pods/,
   );
   await awaitCommand(
     "history shop/kafka --context west",

@@ -256,7 +256,7 @@ export function regionLines(reports: readonly StatusReport[]): readonly string[]
     : Math.max(0, ...reports.map(({ summary }) => summary.counts.leavingRegion));
   if (size === 0) return [];
   return [
-    `- ${countText(size, "service")} without a policy ${size === 1 ? "sends" : "send"} traffic to other regions while local pods are ready. To prefer near pods, set "failover: {default: {}}" in the configuration`,
+    `- ${countText(size, "service")} without a policy ${size === 1 ? "sends" : "send"} traffic to other regions under the clusterset name, while local pods are ready. To prefer near pods, set "failover: {default: {}}" in the configuration`,
   ];
 }
 
