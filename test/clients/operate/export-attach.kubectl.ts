@@ -131,12 +131,19 @@ test("export --attach refuses to attach an exported Service that it leaves out, 
   );
 });
 
-test("the page's lines for Git attach the application in a third cluster", async () => {
+test("the page's lines for Git attach the application in a third cluster, and export no marked Service", async () => {
   for (const name of ["base", "store"]) mkdirSync(`${folder}/${name}`);
-  writeFileSync(`${folder}/base/application.json`, listOf(APPLICATION));
+  const withClient = [...APPLICATION, service("checkout"), workload("Deployment", "checkout")];
+  writeFileSync(`${folder}/base/application.json`, listOf(withClient));
   writeFileSync(`${folder}/base/kustomization.yaml`, "resources: [application.json]\n");
-  writeFileSync(`${folder}/store/kustomization.yaml`, blocksOf(PAGE, "yaml")[0]!);
-  await run(`${FROM_GIT}\nkubectl --context north apply -k store`);
+  const marked = blocksOf(PAGE, "yaml")[0]!.replace(
+    /^.*name: redis}\n.*/m,
+    (patch) => `${patch}\n${patch.replaceAll("redis", "checkout")}`,
+  );
+  writeFileSync(`${folder}/store/kustomization.yaml`, marked);
+  await run(`${FROM_GIT}\n${FROM_GIT}\nkubectl --context north apply -k store`);
+  const exports = await kubectl.ok("--context north -n store get serviceexports -o name");
+  assert.deepEqual(exports.match(/(?<=\/).*/g), ["cart", "frontend"]);
   await awaitCommand(
     "status --context north -n store",
     0,
