@@ -24,6 +24,7 @@ class Cluster implements Disposable {
   hasDescriptors = true;
   hasPods = false;
   blockedPods: readonly PodOnNode[] = [];
+  furtherPods: readonly PodOnNode[] = [];
   readonly results = new Map<string, Result>();
 
   /** @param sizes number of nodes by zone */
@@ -55,6 +56,7 @@ class Cluster implements Disposable {
           ? [
               ...this.blockedPods,
               { ...podOn(node), namespace: "shop", sibling: podOn(node === "a-0" ? "a-1" : "a-0") },
+              ...this.furtherPods,
             ]
           : [],
       controlPods: () => (this.hasPods ? [podOn("a-0"), podOn("a-1")] : []),
@@ -292,6 +294,16 @@ test("NodeCheck leaves a node in use whose port is blocked, if only its ninth po
   cluster.fail(["a-1", "blocked"]);
   await cluster.clock.advance(100_000);
   assert.deepEqual([[...cluster.everDown], cluster.check.states.blocked], [[], ["a-1"]]);
+});
+
+test("NodeCheck finds a hidden node dead by its first pod, although a further pod cannot be tried", async () => {
+  using cluster = new Cluster({ a: 3 }, undefined, ["a-1"]);
+  cluster.hasPods = true;
+  cluster.furtherPods = [{ ...podOn("a-1"), host: "untried", namespace: "shop", sibling: undefined }];
+  cluster.results.set("untried", "unknown");
+  cluster.fail([podOn("a-1").host]);
+  await cluster.clock.advance(10_000);
+  assert.deepEqual(cluster.down, ["a-1"]);
 });
 
 test("NodeCheck ends the mark of the other of two nodes at once, if its own node may have been cut off", async () => {

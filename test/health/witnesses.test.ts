@@ -30,7 +30,7 @@ async function findDead(
     witnesses: () => witnesses,
     namesInUse: () => names,
     handshake: async (address) => resultAt(address),
-    podsOn: (host) => [{ host, port: POD_PORT }],
+    podsOn: (host) => [{ host, port: POD_PORT, node: host, namespace: "shop", sibling: undefined }],
     restored: new Set(),
     unrepaired: new UnrepairedNodes(new InstantLease().join(), () => true),
     onChanged: () => {},
