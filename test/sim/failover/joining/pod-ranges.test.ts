@@ -78,7 +78,7 @@ for (const [name, [local, west]] of Object.entries(OVERLAPS))
     await runWithRestart(scene, () => assertNoOtherApplication(scene));
     assert.match(
       messageOf(scene, "PodRangesOverlap"),
-      /3 endpoints .* TCP port 7301, or set podRanges to none; otherwise translate/,
+      /3 endpoints .* TCP port 7301, or list .* in podRanges; otherwise translate/,
     );
     assert.doesNotMatch(messageOf(scene, "PathNotVerified"), /set podRanges/);
   });
