@@ -79,6 +79,7 @@ function whyLeftOut(
   service: ServiceObject,
   { exported, dataStores, isAnnotated }: Application,
 ): string | undefined {
+  if (service.staysLocal) return `it has the annotation ${ATTACH_ANNOTATION}=false`;
   const key = keyOf(service.meta);
   const annotated = withNamespaceDefault(service, { attachesServices: true });
   const { attach } = annotated;

@@ -1,6 +1,5 @@
 /** Decides which ServiceExports `export` creates in one context. */
 import { closestName } from "../../config/suggest.ts";
-import { readAttachSwitch } from "../../model/attached-service.ts";
 import { isPlatformNamespace } from "../../model/names.ts";
 import {
   ATTACH_ANNOTATION,
@@ -119,7 +118,6 @@ export function whyOnlyByName(service: KubeObject, isEverywhere: boolean): strin
   if (keyOf(service) === "default/kubernetes") return "it is the API server of this cluster";
   if (isEverywhere && (isPlatformNamespace(namespace) || namespace === NAMESPACE))
     return "its namespace belongs to the system";
-  if (readAttachSwitch(annotations) === false) return `it has the annotation ${ATTACH_ANNOTATION}=false`;
   const selector = fields(fields(service.spec).selector);
   if (Object.keys(selector).length > 0 && !(NO_PODS_LABEL in selector)) return undefined;
   if (annotations?.[ATTACH_ANNOTATION] !== undefined) return "it only gives an import another name";

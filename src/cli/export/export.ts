@@ -32,15 +32,15 @@ Usage: causeway export [NAMESPACE/]NAME … [-n NAMESPACE] [--dry-run]
 
   -n, --namespace NAME     default: the namespace of the context
   -l, --selector LABELS    the Services with these labels, as in kubectl
-  --all                    all Services of the namespace, except those with the annotation ${ATTACH_ANNOTATION}=false
+  --all                    all Services of the namespace
   --attach                 also annotate the Namespace, so that its exported Services fail over under their usual names
   -f, --filename FILE      print the ServiceExports for a file of manifests, without a cluster. "-" is standard input
   -A, --all-namespaces     with --selector: search all namespaces except those of the system
   --dry-run                print each ServiceExport once as YAML, and change nothing
 
---attach and --filename skip a Service that has no selector, has a controller owner, is headless or publishes unready addresses.
-They also skip a data store: a Service whose pods belong to a StatefulSet or mount a PersistentVolumeClaim, or that has the usual
-port of a database, cache or broker. You can still export such a Service by its name.
+--attach and --filename skip a Service that has the annotation ${ATTACH_ANNOTATION}=false, has no selector, has a controller owner,
+is headless or publishes unready addresses. They also skip a data store: a Service whose pods belong to a StatefulSet or mount a
+PersistentVolumeClaim, or that has the usual port of a database, cache or broker. You can still export such a Service by its name.
 
 --attach also lists Pods, Deployments and StatefulSets. If you may not patch the Namespace, it annotates each Service instead.`;
 

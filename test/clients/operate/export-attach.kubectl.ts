@@ -96,6 +96,10 @@ test("the page's commands keep the clients of a database local", async () => {
   await expectCommand(`export --all --attach ${IN_EAST}`, 0, /store attaches frontend$/m);
 });
 
+test("export --all without --attach still selects a Service whose usual name stays local", async () => {
+  await expectCommand(`export --all --dry-run ${IN_EAST}`, 0, /name: cart$/m, /name: checkout$/m);
+});
+
 test("export --attach refuses to attach an exported Service that it leaves out, until that is marked", async () => {
   const inBank = "--context east -n bank";
   const objects = [
