@@ -41,7 +41,7 @@ test("the commands with which the runbooks move traffic work in the cluster that
   }
 });
 
-test("drain and undrain end with reconnect, and do not run it", async () => {
+test("drain ends with reconnect, and does not run it", async () => {
   const drain = async (flags: string, ...patterns: readonly RegExp[]) =>
     expectCommand(`drain west ${flags}`, 0, /^Open connections to west stay.* docs clients$/m, ...patterns);
   const printed = await drain(CONTEXTS, /^Next, move the open connections:$/m);
@@ -61,11 +61,18 @@ test("drain and undrain end with reconnect, and do not run it", async () => {
     );
   }
   assert.doesNotMatch(await drain("--local --context east", /north: this drain does not apply/), /reconnect/);
-  await expectCommand(
-    `undrain west ${CONTEXTS}`,
-    0,
-    /^Next, once the failback to west has ended.*\n.* reconnect east /m,
-  );
+  // East keeps half of the new connections, so `reconnect` would refuse to restart its pods.
+  assert.doesNotMatch(await expectCommand(`undrain west ${CONTEXTS}`, 0), /reconnect/);
+  await untilUndisturbed(demo);
+});
+
+test("undrain ends with reconnect for a cluster that some clients leave", async () => {
+  const policy = [`${PROJECT}deploy/examples/cart-failover.yaml`];
+  await kubectl.ok("--context west apply -f", policy);
+  await expectCommand(`drain west ${CONTEXTS}`, 0);
+  const printed = await expectCommand(`undrain west ${CONTEXTS}`, 0, /^Next, once the failback to west has/m);
+  assert.equal(printed.trimEnd().split("\n").at(-1), `  src/cli/causeway reconnect east ${CONTEXTS}`);
+  await kubectl.ok("--context west delete -f", policy);
   await untilUndisturbed(demo);
 });
 

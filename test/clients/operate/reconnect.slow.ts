@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, describe, test } from "node:test";
+import { PROJECT } from "../../../deploy/release/project.ts";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { LAST_RELEASE } from "../../released/released.ts";
 import { extractRelease, whyNoRelease } from "../../released/source.ts";
@@ -46,10 +47,13 @@ describe("with daemons of the last release", { skip: whyNoRelease() }, async () 
       assert.doesNotMatch(await print(`${line} ${CONTEXTS}`), NOTICE);
   });
 
-  test("a drill names reconnect only if it has moved traffic", async () => {
+  test("a drill names reconnect only if it has moved clients to a cluster that they did not use", async () => {
     await kubectl.ok("--context east -n shop annotate service cart causeway.dev/attach-");
     await awaitCommand(`whatif east ${CONTEXTS}`, 0, /^(?!.*Service shop)/s);
     const drill = `game-day east ${CONTEXTS} --only drain --hold 0s`;
+    assert.doesNotMatch(await expectCommand(`${drill} --yes`, 0, /as predicted/), /reconnect/);
+    await kubectl.ok("--context east apply -f", [`${PROJECT}deploy/examples/cart-failover.yaml`]);
+    await awaitCommand(`whatif east ${CONTEXTS}`, 0, /shop\/cart: east -> west/);
     assert.doesNotMatch(await expectCommand(drill, 0), /reconnect/);
     await expectCommand(
       `${drill} --yes`,
