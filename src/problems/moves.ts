@@ -53,8 +53,6 @@ function estimateMove(
   hasImportMoved: boolean,
   self: string,
 ): boolean {
-  if (mode === "all-pods") return false;
-  if (!keepsOwnPods) return hasImportMoved;
-  const remoteCount = shares.filter(({ cluster }) => cluster !== self).length;
-  return remoteCount > 0 && (hasImportMoved || remoteCount === shares.length);
+  if (mode === "all-pods" || !hasImportMoved) return false;
+  return !keepsOwnPods || shares.some(({ cluster }) => cluster !== self);
 }

@@ -97,6 +97,23 @@ test("whatif says so if only the clusterset name would move", async () => {
   );
 });
 
+test("a cluster with only clients reports no move, and a drain counts the move of its clients", async () => {
+  const inNorth = (command: string) => kubectl.ok(`--context north -n shop ${command}`);
+  await inNorth("scale deployment cart --replicas=0");
+  await inNorth("annotate service cart causeway.dev/attach=cart");
+  await awaitCommand("status --context north -n shop", 0, /cart +cart +traffic goes to east 50 %, west 50 %/);
+  await eventually(async () => {
+    assert.doesNotMatch(await expectCommand("status --context north", 0), /moved/);
+  });
+  await expectCommand(
+    `drain west --dry-run ${CONTEXTS}`,
+    0,
+    /last resort, 0 would move, 1 would move only for some clients\n +STAYS .*in west/,
+  );
+  await inNorth("annotate service cart causeway.dev/attach-");
+  await inNorth("scale deployment cart --replicas=2");
+});
+
 test("game-day does not run a drain that would move no attached Service", async () => {
   await expectCommand(
     `game-day ${CONTEXTS} --cluster east --only drain --yes`,
