@@ -1,5 +1,7 @@
 /** Decides which ServiceExports `export` creates in one context. */
+
 import { closestName } from "../../config/suggest.ts";
+import { readAttachSwitch } from "../../model/attached-service.ts";
 import { isPlatformNamespace } from "../../model/names.ts";
 import {
   ATTACH_ANNOTATION,
@@ -120,7 +122,8 @@ export function whyOnlyByName(service: KubeObject, isEverywhere: boolean): strin
     return "its namespace belongs to the system";
   const selector = fields(fields(service.spec).selector);
   if (Object.keys(selector).length > 0 && !(NO_PODS_LABEL in selector)) return undefined;
-  if (annotations?.[ATTACH_ANNOTATION] !== undefined) return "it only gives an import another name";
+  if (annotations?.[ATTACH_ANNOTATION] !== undefined && readAttachSwitch(annotations) !== false)
+    return "it only gives an import another name";
   // Patroni, for example, creates such a Service only to keep an Endpoints object, in which it stores its state.
   return items(fields(service.spec).ports).length === 0 ? "it has neither ports nor a selector" : undefined;
 }
