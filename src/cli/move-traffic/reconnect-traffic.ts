@@ -176,9 +176,8 @@ function isInFailover(use: Use, cluster: string): boolean {
   if (attached.returning !== undefined) return true;
   if (!attached.keepsOwnPods || observer === cluster) return false;
   // Failed local pods keep a share while Kubernetes lists them as ready. A daemon of 0.14.0 reports that only as a problem.
-  const hasMoved =
-    attached.hasMoved ?? attached.problems.some(({ reason }) => reason === "FailedEndpointsInUse");
-  return hasMoved || !usesCluster(use, observer);
+  const hasFailedPods = attached.problems.some(({ reason }) => reason === "FailedEndpointsInUse");
+  return attached.hasMoved ?? (hasFailedPods || !usesCluster(use, observer));
 }
 
 function findObstacle(uses: readonly Use[], cluster: string): Obstacle | undefined {

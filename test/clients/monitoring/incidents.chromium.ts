@@ -19,7 +19,9 @@ after(() => browser.close());
 function serve(east: RecordingCluster): ReturnType<typeof serveSources> {
   const { daemon, recorder } = east.leader;
   const status = () => {
-    const isFailedOver = recorder.listFailedOver().includes(CART);
+    const isFailedOver = recorder
+      .listFailedOver()
+      .some(({ service, attached }) => service === CART && !attached);
     const imports = [{ imported: daemon.table.get(CART)!, ...(isFailedOver && { isFailedOver }) }];
     return facts({ members: [member("west")], imports });
   };

@@ -114,6 +114,18 @@ test("a cluster with only clients reports no move, and a drain counts the move o
   await inNorth("scale deployment cart --replicas=2");
 });
 
+test("an attached Service that is not exported has moved once its pods are deleted", async () => {
+  const inNorth = (command: string) => kubectl.ok(`--context north -n shop ${command}`);
+  await inNorth("rollout status deployment cart");
+  await inNorth("annotate service cart causeway.dev/attach=cart");
+  await awaitCommand("status --context north -n shop", 0, /cart +cart +traffic goes to north/);
+  await inNorth("scale deployment cart --replicas=0");
+  await eventually(async () => (await inNorth("get pods -l app=cart -o name")) === "");
+  await awaitCommand("status --context north", 0, /New connections to shop\/cart have moved$/m);
+  await inNorth("annotate service cart causeway.dev/attach-");
+  await inNorth("scale deployment cart --replicas=2");
+});
+
 test("game-day does not run a drain that would move no attached Service", async () => {
   await expectCommand(
     `game-day ${CONTEXTS} --cluster east --only drain --yes`,
@@ -191,6 +203,7 @@ test("a Service that follows a copy of itself has moved only after a drain of th
     /all healthy$/m,
     /cart +east +cart-pods +traffic goes to east/,
   );
+  assert.doesNotMatch(await expectCommand("history --context east", 0), /ongoing/);
   await expectCommand(
     "export --all -n shop --context east --dry-run",
     0,
