@@ -34,17 +34,6 @@ async function exportHello(scene: Scene) {
   return { addresses, ips: imported.spec.ips!, slices, derived: derived!.metadata.name };
 }
 
-test("a deleted ServiceImport is restored with its IPs", async () => {
-  await using scene = await Scene.open(clusters);
-  const { ips } = await exportHello(scene);
-  const before = (await scene.importOf(importer))!.metadata.uid;
-  await importer.api.delete(scene.path("serviceimports", HELLO));
-  await scene.within(RESTORED_WITHIN_MS, "the import to be restored", async () => {
-    const found = await scene.importOf(importer);
-    return found?.metadata.uid !== before && found?.spec.ips?.join() === ips.join() ? true : undefined;
-  });
-});
-
 test("a deleted derived Service is restored with its IP, and forwards packets to the pods", async () => {
   await using scene = await Scene.open(clusters);
   const { ips, derived, addresses } = await exportHello(scene);
@@ -104,19 +93,6 @@ test("ClusterSet IPs do not change when the ServiceImport CRD is deleted and cre
   await importer.kubectl.ok("apply --server-side -f -", [], { input: readFileSync(CRD_FILE, "utf8") });
   const found = await scene.imported(importer, ({ spec }) => (spec.ips?.length ?? 0) > 0);
   assert.deepEqual(found.spec.ips, ips);
-});
-
-test("a namespace that is created later gets the import", async () => {
-  await using scene = await Scene.open(clusters);
-  await exportHello(scene);
-  const namespace = `/api/v1/namespaces/${scene.namespace}`;
-  await importer.api.delete(namespace);
-  await scene.within(30_000, "the namespace to be deleted", async () =>
-    (await importer.api.find(namespace)) === undefined ? true : undefined,
-  );
-  await importer.create("/api/v1/namespaces", { metadata: { name: scene.namespace } });
-  await scene.imported(importer, ({ spec }) => (spec.ips?.length ?? 0) > 0);
-  await scene.slices(importer, exporter, 1);
 });
 
 test("copies of an import in another namespace are deleted, and the original stays", async () => {
@@ -181,7 +157,7 @@ async function requireTeamLabel(scene: Scene): Promise<AsyncDisposable> {
   return parts;
 }
 
-test("a daemon that restarts without changes writes only ClusterSetMembers and its Lease", async () => {
+test("a daemon that restarts while its peers run writes only ClusterSetMembers and its Lease", async () => {
   await using scene = await Scene.open(clusters);
   await exportHello(scene);
   await importer.waitForNamespaceCleanup();

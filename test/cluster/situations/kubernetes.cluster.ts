@@ -2,15 +2,23 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Changes, NOTICED_WITHIN_MS } from "../failures/changes.ts";
 import { writes } from "../support/audit.ts";
 import { blackholeApiConnections } from "../support/packets.ts";
 import { openClusters, resourcePath } from "../support/test-cluster.ts";
+import { waitFor } from "../wait.ts";
 import { ExportedService, ensureNamespace } from "./exported-service.ts";
 import { OnCall, waitForResult } from "./on-call.ts";
 import { WatchProxy } from "./watch-proxy.ts";
 
 const { clusters } = openClusters();
 const [east, west] = [clusters[0]!, clusters[1]!];
+const RESTORED_WITHIN_MS = 5_000;
+const API_OUTAGE_MS = 15_000;
+/** Maximum time from the first answer of the API server until all changes are applied. */
+const APPLIED_WITHIN_MS = 5_000;
+
 await ensureNamespace(clusters, "shop");
 const onCall = await OnCall.open(clusters);
 
@@ -18,7 +26,14 @@ const onCall = await OnCall.open(clusters);
 test("an import is deleted by hand", async () => {
   await using stock = await ExportedService.create(east, "stock");
   await stock.isIn(west);
+  const before = (await west.serviceImport("shop", "stock"))!;
+  assert.ok(before.spec.ips?.length);
   await west.api.delete(resourcePath("serviceimports", "shop", "stock"));
+  const isRestored = async () => {
+    const found = await west.serviceImport("shop", "stock");
+    return found?.metadata.uid !== before.metadata.uid && found?.spec.ips?.join() === before.spec.ips!.join();
+  };
+  await waitFor("the import to be restored with its IPs", isRestored, { timeoutMs: RESTORED_WITHIN_MS });
   await onCall.sees(west, {
     status: /Another client deleted ServiceImport stock/,
     alert: "CausewayWarning ObjectDeleted",
@@ -33,13 +48,16 @@ test("a namespace is deleted and created again", async () => {
   await using cards = await ExportedService.create(east, "cards", "pay");
   await cards.isIn(west);
   await west.api.delete("/api/v1/namespaces/pay");
+  const isDeleted = async () => (await west.api.find("/api/v1/namespaces/pay")) === undefined;
+  await waitFor("the namespace to be deleted", isDeleted, { timeoutMs: 30_000 });
   await onCall.sees(west, {
     status: /The namespace does not exist here/,
     page: /because west lacks the namespace: pay\/cards/,
     log: /no longer imported.*their namespace was deleted in this cluster.*pay\/cards/,
   });
-  await west.waitForNamespaceCleanup();
   await ensureNamespace([west], "pay");
+  const hasIps = async () => ((await west.serviceImport("pay", "cards"))?.spec.ips?.length ?? 0) > 0;
+  await waitFor("the import with its IPs", hasIps, { timeoutMs: 20_000 });
   await onCall.readsLog(west, /services imported.*their namespace was created/);
   await cards.isIn(west);
 });
@@ -77,8 +95,11 @@ test("a watch restarts", async () => {
 
 // As in kubernetes-client/javascript#596.
 test("the connections to the API server are half-open", async () => {
+  await using changes = await Changes.prepare([east, west]);
   await using _muted = await blackholeApiConnections(west);
   await using login = await ExportedService.create(west, "login");
+  await changes.deleteImport();
+  await changes.waitUntilApplied(await changes.make(), NOTICED_WITHIN_MS);
   await onCall.sees(west, {
     status: /the connection stayed open but delivered no events/,
     alert: "CausewayWarning WatchUnreliable",
@@ -127,19 +148,28 @@ test("a watch goes back in time, and loses an event", async () => {
 
 // This test is the last, because the controllers of Kubernetes need up to a minute to recover from it.
 // As in cilium/cilium#48050.
-test("an export is removed while the importer's API server is down", async () => {
+test("exports are added, changed and removed while the importer's API server is down", async () => {
   await using coupons = await ExportedService.create(east, "coupons");
   await coupons.isIn(west);
+  await using changes = await Changes.prepare([east, west]);
+  let addresses: readonly string[];
   {
     using _down = west.apiServer.stopped();
     await coupons.unexport();
+    addresses = await changes.make();
+    await changes.waitUntilAnswered(addresses);
+    await west.waitForProblem("ApiUnavailable");
+    const outage = sleep(API_OUTAGE_MS);
     await onCall.sees(west, {
       status: /^\? west: .*(server|connection)/,
       page: /The Kubernetes API does not answer/,
       alert: "CausewayProblem ApiUnavailable",
       log: /Kubernetes API does not answer/,
     });
+    await outage;
   }
+  await west.waitUntilApiIsReady();
+  await changes.waitUntilApplied(addresses, APPLIED_WITHIN_MS);
   await onCall.readsLog(west, /Kubernetes API answers again/);
   await coupons.isGoneFrom(west);
   await waitForResult("the import to be deleted", async () => !(await west.serviceImport("shop", "coupons")));

@@ -36,6 +36,10 @@ interface DaemonStatus {
   readonly problems: readonly { readonly code: string; readonly object: string; readonly message: string }[];
 }
 
+interface Member extends KubeObject {
+  readonly status?: { readonly verdict?: string };
+}
+
 /** Time limit for the restart of a daemon, even on a busy machine. */
 const BACK_WITHIN_MS = 60_000;
 
@@ -159,6 +163,27 @@ export class TestCluster implements Disposable {
   /** The daemon's `/status`. */
   async status(): Promise<DaemonStatus> {
     return (await (await fetch(`${this.facts.httpUrl}/status`)).json()) as DaemonStatus;
+  }
+
+  /** Waits until the status of the daemon contains this problem. */
+  async waitForProblem(code: string): Promise<void> {
+    const isListed = async () => (await this.status()).problems.some((each) => each.code === code);
+    await waitFor(`problem ${code}`, isListed, { timeoutMs: 20_000 });
+  }
+
+  /** Waits until the ClusterSetMember of a peer shows this state. */
+  async waitForPeerState(peer: TestCluster, wanted: string, timeoutMs: number): Promise<void> {
+    const check = async () => {
+      const member = await this.api.find<Member>(`/apis/causeway.dev/v1alpha1/clustersetmembers/${peer.id}`);
+      if (member?.status?.verdict !== wanted) throw new Error(`it is ${member?.status?.verdict}`);
+      return true;
+    };
+    await waitFor(`${peer.id} to be ${wanted} in ${this.id}`, check, { timeoutMs, everyMs: 100 });
+  }
+
+  async waitUntilApiIsReady(): Promise<void> {
+    const isReady = async () => (await this.kubectl.run("get --raw=/readyz")).code === 0;
+    await waitFor(`the API server of ${this.id}`, isReady, { timeoutMs: 60_000 });
   }
 
   async nslookup(namespace: string, pod: string, type: string, name: string): Promise<Lookup> {
