@@ -72,7 +72,7 @@ test("the annotation moves no traffic while the own pods are healthy", async () 
   );
 });
 
-test("the client survives the loss of all pods, and the export gets no address of the other cluster", async (t) => {
+test("the client of an attached Service survives the loss of all pods, and the export gets no address of the other cluster", async (t) => {
   await loseAllPods(t, async () => {
     const exported = endpointsOf(await other.importedSlices(scene.namespace, "cart", own.id));
     assert.deepEqual(
@@ -82,14 +82,18 @@ test("the client survives the loss of all pods, and the export gets no address o
   });
 });
 
-test("the client survives the loss of all pods while no daemon runs", needsKubernetes("1.26"), async (t) => {
-  await untilAllInReserve();
-  {
-    using _stopped = own.daemon.stopped();
-    await loseAllPods(t);
-  }
-  await own.waitUntilReady();
-});
+test(
+  "the client of an attached Service survives the loss of all pods while no daemon runs",
+  needsKubernetes("1.26"),
+  async (t) => {
+    await untilAllInReserve();
+    {
+      using _stopped = own.daemon.stopped();
+      await loseAllPods(t);
+    }
+    await own.waitUntilReady();
+  },
+);
 
 test("the first own pod that returns gets only its share, also after a restart of the daemon", async (t) => {
   const target = "http://cart";

@@ -9,11 +9,13 @@ import { Scene } from "../support/scene.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
 import { isOf, Traffic } from "../support/traffic.ts";
 import { waitFor } from "../wait.ts";
+import { assertNoneLost, Clients, printLosses } from "./clients.ts";
 
 const { clusters } = openClusters();
 const [preferred, own] = [clusters[0]!, clusters.at(-1)!];
 /** The same pods under `PreferLocal`, which shows that the isolation would have moved the traffic. */
 const CONTROL = "control";
+const MIN_ISOLATION_MS = 22_000;
 const PATIENCE = { timeoutMs: 120_000 };
 
 async function startTraffic(scene: Scene): Promise<Traffic> {
@@ -49,9 +51,10 @@ async function answeredBy(traffic: Traffic, target: string, cluster: TestCluster
   await waitFor(`all answers of ${target} to be from ${cluster.id}`, isSteady, PATIENCE);
 }
 
-test("Freeze gives local pods no request at the start or the end of an isolation", async (t) => {
+test("a cluster that loses all peers loses no request to its own pods, and with Freeze gives them none", async (t) => {
   await using scene = await Scene.open(clusters);
   using traffic = await startTraffic(scene);
+  await using local = await Clients.open(clusters);
   for (const target of [HELLO, CONTROL]) await answeredBy(traffic, target, preferred);
   const startMs = Date.now();
   {
@@ -62,8 +65,13 @@ test("Freeze gives local pods no request at the start or the end of an isolation
       cuts.use(cut);
     }
     await answeredBy(traffic, CONTROL, own);
-    await sleep(15_000);
+    await sleep(Math.max(15_000, startMs + MIN_ISOLATION_MS - Date.now()));
+    await local.answeredBy(own);
+    const during = local.statsOf(startMs, own);
+    printLosses(t, "clients that prefer their own cluster", during);
+    assertNoneLost(during);
   }
+  await local.answeredBy(own);
   for (const target of [HELLO, CONTROL]) await answeredBy(traffic, target, preferred);
   await sleep(20_000); // Freeze ends in this time.
   const [frozen, control] = [HELLO, CONTROL].map((target) => traffic.stats(target, startMs, preferred));
