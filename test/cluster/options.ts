@@ -95,7 +95,8 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --quick          run only the tests that can run in parallel, and no tests of kubectl; takes a few minutes
   --replicas       start a replica of the daemon on every node, and run the tests of replicas
   --situations     test what status, page, alerts and logs show during outages, with three clusters; needs chromium and prometheus
-  --failures       apply each kind of failure under client load, and print lost connections and times
+  --failures       apply each kind of failure under client load, and print lost connections and times; needs chromium,
+                   prometheus and prometheus-alertmanager
   --sites          like --bare, but with the same ranges and NAT between the clusters; the tests connect them by WireGuard
   --overlay        like --bare, but with the pod network of k3s: VXLAN, masquerading and NetworkPolicies; needs ipset
   --cilium         like --bare, but on real nodes with Cilium as the pod network, and without kube-proxy

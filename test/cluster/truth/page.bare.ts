@@ -1,5 +1,4 @@
 /** Opens the page of `ui` on real API servers, which forward its requests to the daemons' pods. */
-import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Page } from "playwright-core";
 import { click, inspectPage, openPage, startBrowser, untilText } from "../../clients/monitoring/browser.ts";
@@ -9,9 +8,8 @@ import { IMAGE } from "../harness/images.ts";
 import { Shell, startShop } from "../install/user.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { Client } from "./client.ts";
-import { dropAllExceptGossip, restartCoreDns, untilRolledOut } from "./faults.ts";
-
-const PATH_TO_EAST = '#clusters tr:has(th:has-text("east")) [data-label="Path"]';
+import { restartCoreDns, untilRolledOut } from "./faults.ts";
+import { untilWorkingPathShown } from "./path-page.ts";
 
 const { clusters } = openClusters();
 const scene = { server: clusters[0]!, client: clusters[1]! };
@@ -33,15 +31,9 @@ before(async () => {
 });
 after(() => parts.disposeAsync());
 
-async function untilPathWorks(): Promise<void> {
-  await client.untilWorking(scene.server);
-  await untilText(page, `${PATH_TO_EAST} > .ok`, "working");
-  await untilText(page, "#services tr", /shop\/orders.*Normal.*east 100 %/);
-  await page.locator("#banner:not(.critical, .unknown)").waitFor();
-}
-
 test("the page shows a working path, explains a service, and forecasts the loss of its cluster", async () => {
-  await untilPathWorks();
+  await client.untilWorking(scene.server);
+  await untilWorkingPathShown(page, "shop/orders");
   await page.locator('#connections [title="west to east: connected, path working"]').waitFor();
   await page.getByRole("checkbox", { name: "east", exact: true }).check();
   await untilText(page, "#what-if", /1 service would have no endpoints.*shop\/orders/);
@@ -49,27 +41,4 @@ test("the page shows a working path, explains a service, and forecasts the loss 
   await untilText(page, "dialog pre", /east/);
   await click(page, "Close");
   await inspectPage(page, "real-working");
-});
-
-test("the page shows a broken path while the client fails, with its runbook, and then the repair", async () => {
-  await untilPathWorks();
-  {
-    await using undo = new AsyncDisposableStack();
-    const startMs = performance.now();
-    await dropAllExceptGossip({ ...scene, undo });
-    await client.untilFailure(startMs);
-    await untilText(page, `${PATH_TO_EAST} > .critical`, "broken");
-    await untilText(page, "#connections", "path broken");
-    await untilText(page, '#services tr:has-text("shop/orders") .badge.critical', /./);
-    await untilText(page, 'nav [data-note="clients affected"]', "west");
-    // The daemons still reach each other.
-    assert.doesNotMatch(await untilText(page, "#banner.critical", "shop/orders"), /cut off|No daemon/);
-    const link = page.locator("#problems article", { hasText: "critical · PathBroken" }).getByText("Runbook");
-    const [runbook] = await Promise.all([page.waitForEvent("popup"), link.first().click()]);
-    await untilText(runbook, "h1", "CausewayPathBroken");
-    await runbook.close();
-    await inspectPage(page, "real-broken");
-  }
-  await untilPathWorks();
-  await untilText(page, ".headlines li", /ended/);
 });

@@ -3,9 +3,6 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
-import { startAlertmanager } from "../../clients/monitoring/alertmanager.ts";
-import { MANUAL_ROUTING, speedUp } from "../../clients/monitoring/routings.ts";
-import { eventually } from "../../support/eventually.ts";
 import { IMAGE } from "../harness/images.ts";
 import { Shell, startShop } from "../install/user.ts";
 import { seconds } from "../log.ts";
@@ -13,19 +10,9 @@ import { type ClientPod, clustersetName, DROPPED } from "../policies/workloads.t
 import { unplug } from "../support/packets.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { Client } from "./client.ts";
-import {
-  dropAllExceptGossip,
-  FAULTS,
-  HARMLESS_CHANGES,
-  restartCoreDns,
-  untilPath,
-  untilRolledOut,
-} from "./faults.ts";
+import { dropAllExceptGossip, FAULTS, restartCoreDns, untilPath, untilRolledOut } from "./faults.ts";
 import { ADMITTING, BLOCKING, NAMESPACE, startMasqueradedClient } from "./masquerading.ts";
-import { Reports, type Status } from "./reports.ts";
-
-/** `status` is read for this long after a harmless change, because checks need some seconds to conclude. */
-const AFTERMATH_MS = 12_000;
+import { AFTERMATH_MS, assertNeverCritical, Reports } from "./reports.ts";
 
 const { clusters } = openClusters();
 const scene = { server: clusters[0]!, client: clusters[1]! };
@@ -122,49 +109,23 @@ test("behind masquerading, the manual's policy admits a client, and a service th
   );
 });
 
-// The demo of notifications.slow.ts has no path check, so a dead cluster raises fewer alerts there.
-test("the manual's routes send the alerts of a dead cluster in one page, which names it", async () => {
+// In the cases of failures/staged/, one service has no standby, so a failed cluster is always critical there.
+test("status never exits with 2 during the loss of a cluster whose services all have a standby", async (t) => {
   await untilHealthy();
-  await using alertmanager = await startAlertmanager(speedUp(MANUAL_ROUTING, 30));
-  await using _cut = await unplug(scene.server.facts.nodes);
-  await alertmanager.fire(
-    await reports.untilAlerts("CausewayPeerSilent", "CausewayPathBroken", "CausewayProblem"),
-  );
-  // The group of a lost cluster has the longest wait, so no other page arrives later.
-  await eventually("a page names the cluster", () =>
-    alertmanager
-      .sentTo("platform-pager")
-      .some(({ alerts }) => alerts.some(({ labels }) => labels.peer === scene.server.id)),
-  );
-  const pages = alertmanager
-    .sentTo("platform-pager")
-    .map(({ alerts }) => alerts.map(({ labels }) => labels.alertname));
-  assert.equal(pages.length, 1, JSON.stringify(pages));
-});
-
-for (const { name, apply } of HARMLESS_CHANGES) {
-  test(`status never exits with 2 during ${name}`, async (t) => {
-    await untilHealthy();
-    const seen: Status[] = [];
-    const stop = new AbortController();
-    const reading = (async () => {
-      for (; !stop.signal.aborted; await sleep(500)) seen.push(await reports.status());
-    })();
-    try {
-      await using undo = new AsyncDisposableStack();
-      await apply({ ...scene, undo });
-      await client.untilWorking();
-      await sleep(AFTERMATH_MS);
-    } finally {
-      stop.abort();
-      await reading;
+  const failOver = async () => {
+    await using undo = new AsyncDisposableStack();
+    const files = "-f deploy/examples/orders.yaml -f deploy/examples/orders-export.yaml";
+    await scene.client.kubectl.ok(`apply ${files}`);
+    undo.defer(async () => {
+      await scene.client.kubectl.ok(`delete ${files}`);
+    });
+    await untilRolledOut(scene.client, "shop", "orders");
+    {
+      await using _cut = await unplug(scene.server.facts.nodes);
+      await untilPath(scene.client, scene.server, "Unresponsive");
     }
-    assert.deepEqual(
-      seen.filter(({ exitStatus }) => exitStatus === 2),
-      [],
-    );
-    assert.ok(seen.some(({ exitStatus }) => exitStatus < 2));
-    const codes = new Set(seen.flatMap(({ problems }) => problems.map(({ code }) => code)));
-    t.diagnostic(`${seen.length} reports, with these problems: ${[...codes].join(", ") || "none"}`);
-  });
-}
+    await client.untilWorking();
+    await sleep(AFTERMATH_MS);
+  };
+  t.diagnostic(await assertNeverCritical(scene.client, failOver));
+});

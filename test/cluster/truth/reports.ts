@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Page } from "playwright-core";
 import { kindOf, runbookOf } from "../../../src/model/problems.ts";
 import { foldProblems } from "../../../src/problems/causes.ts";
@@ -18,8 +19,10 @@ import { waitFor } from "../wait.ts";
 /** This limit only ends a test that hangs. */
 const WAIT = { timeoutMs: 120_000, everyMs: 1_000 };
 const REPLICAS = 2;
+/** `status` is read for this long after a harmless change, because checks need some seconds to conclude. */
+export const AFTERMATH_MS = 12_000;
 
-export interface Status {
+interface Status {
   readonly exitStatus: number;
   readonly problems: readonly Problem[];
   readonly paths: readonly string[];
@@ -32,34 +35,65 @@ interface StatusOutput {
   }[];
 }
 
+async function readStatus(cluster: TestCluster): Promise<Status> {
+  const { code, stdout } = await causeway("status", "--context", cluster.id, "-o", "json");
+  const { problems = [], peers = [] } = (JSON.parse(stdout) as StatusOutput).clusters[0]!;
+  return { exitStatus: code, problems, paths: peers.map(({ path }) => path.state) };
+}
+
+/** Asserts that `status` never exits with 2 during a change. @returns a line that lists the problems that it has shown */
+export async function assertNeverCritical(
+  cluster: TestCluster,
+  change: () => Promise<unknown>,
+): Promise<string> {
+  await waitFor("earlier problems to end", async () => (await readStatus(cluster)).exitStatus < 2, WAIT);
+  const seen: Status[] = [];
+  const stop = new AbortController();
+  const reading = (async () => {
+    for (; !stop.signal.aborted; await sleep(500)) seen.push(await readStatus(cluster));
+  })();
+  try {
+    await change();
+  } finally {
+    stop.abort();
+    await reading;
+  }
+  assert.deepEqual(
+    seen.filter(({ exitStatus }) => exitStatus === 2),
+    [],
+  );
+  assert.ok(seen.some(({ exitStatus }) => exitStatus < 2));
+  const codes = new Set(seen.flatMap(({ problems }) => problems.map(({ code }) => code)));
+  return `${seen.length} reports, with these problems: ${[...codes].join(", ") || "none"}`;
+}
+
 /** What one cluster reports: `causeway status`, the page of `causeway ui` in Chromium, and the alerts of a Prometheus. */
 export class Reports implements AsyncDisposable {
+  readonly page: Page;
   readonly #cluster: TestCluster;
-  readonly #page: Page;
   readonly #prometheus: Prometheus;
   readonly #parts: AsyncDisposableStack;
 
   private constructor(cluster: TestCluster, page: Page, prometheus: Prometheus, parts: AsyncDisposableStack) {
     this.#cluster = cluster;
-    this.#page = page;
+    this.page = page;
     this.#prometheus = prometheus;
     this.#parts = parts;
   }
 
-  static async open(cluster: TestCluster): Promise<Reports> {
+  /** @param contexts the clusters between which the page can switch */
+  static async open(cluster: TestCluster, contexts: readonly string[] = [cluster.id]): Promise<Reports> {
     await using parts = new AsyncDisposableStack();
-    const ui = parts.use(await startUi(readFacts().kubeconfig, [cluster.id]));
-    const page = await openPage(parts.use(await startBrowser()), ui.url);
+    const ui = parts.use(await startUi(readFacts().kubeconfig, contexts));
+    const page = await openPage(parts.use(await startBrowser()), `${ui.url}?context=${cluster.id}`);
     const targets = [];
     for (let replica = 0; replica < REPLICAS; replica += 1)
       targets.push({ cluster: cluster.id, address: await serveMetrics(cluster, replica, parts) });
     return new Reports(cluster, page, parts.use(await startPrometheus(targets)), parts.move());
   }
 
-  async status(): Promise<Status> {
-    const { code, stdout } = await causeway("status", "--context", this.#cluster.id, "-o", "json");
-    const { problems = [], peers = [] } = (JSON.parse(stdout) as StatusOutput).clusters[0]!;
-    return { exitStatus: code, problems, paths: peers.map(({ path }) => path.state) };
+  status(): Promise<Status> {
+    return readStatus(this.#cluster);
   }
 
   /** Waits until `status` has this exit status, and a problem of the same severity whose code and message match. */
@@ -92,8 +126,8 @@ export class Reports implements AsyncDisposable {
   }
 
   async untilPageShows({ severity, code }: Problem): Promise<void> {
-    await untilText(this.#page, "#problems", kindOf(code).title);
-    await this.#page.locator(`#banner.${severity}`).waitFor();
+    await untilText(this.page, "#problems", kindOf(code).title);
+    await this.page.locator(`#banner.${severity}`).waitFor();
   }
 
   /** @returns the name of the critical alert that reports the problem */
@@ -123,7 +157,7 @@ export class Reports implements AsyncDisposable {
       return true;
     };
     await waitFor("the problems to end", check, WAIT);
-    await this.#page.locator("#banner:not(.critical, .unknown)").waitFor();
+    await this.page.locator("#banner:not(.critical, .unknown)").waitFor();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -3,10 +3,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { unplug } from "../../support/packets.ts";
 import type { TestCluster } from "../../support/test-cluster.ts";
 import { addRule, rollOut } from "../../truth/faults.ts";
+import { untilBrokenPathShown, untilRepairShown, untilWorkingPathShown } from "../../truth/path-page.ts";
 import { PROMISED_SECONDS } from "../promised-times.ts";
 import { allAddresses, loadBalancerRange, nodeAddress } from "./addresses.ts";
 import { daemonPods, SYSTEM, stopDaemons } from "./daemon-pods.ts";
 import { DRAIN_MS, isReady, until } from "./pods.ts";
+import { expectCritical, expectOnePage } from "./reported.ts";
 import { exportPods, FIRST_CHECKS_MS } from "./service-cases.ts";
 import { NO_STANDBY } from "./services.ts";
 import type { Case, Stage } from "./stage.ts";
@@ -20,26 +22,31 @@ export const CLUSTER_CASES: readonly Case[] = [
   // This case is first, because gossip turns its fast detection off for a peer with several outages in the last minutes.
   {
     name: "a cluster fails in a set of two",
-    run: (stage) =>
-      stage.expectFailover({
-        limitSeconds: PROMISED_SECONDS.cluster,
-        apply: () => cutOff(stage),
-        cause: SILENCE,
-      }),
+    async run(stage) {
+      const reports = await expectCritical(stage, /^NoReachableEndpoint shop\/no-standby: .*east/, () =>
+        stage.expectFailover({
+          limitSeconds: PROMISED_SECONDS.cluster,
+          apply: () => cutOff(stage),
+          cause: SILENCE,
+        }),
+      );
+      await expectOnePage(stage, reports);
+    },
   },
   {
     name: "a cluster is shut down in order: its daemon, then its pods",
-    async run(stage) {
-      await stopDaemons(stage.server, stage.undo);
-      stage.undo.defer(async () => {
-        await stage.shop.addPods();
-      });
-      await stage.expectFailover({
-        limitSeconds: PROMISED_SECONDS.afterShutdown,
-        delayMs: DRAIN_MS,
-        apply: () => stage.shop.removePods(),
-      });
-    },
+    run: (stage) =>
+      expectCritical(stage, /^PathBroken east: .*Its daemon has shut down/, async () => {
+        await stopDaemons(stage.server, stage.undo);
+        stage.undo.defer(async () => {
+          await stage.shop.addPods();
+        });
+        await stage.expectFailover({
+          limitSeconds: PROMISED_SECONDS.afterShutdown,
+          delayMs: DRAIN_MS,
+          apply: () => stage.shop.removePods(),
+        });
+      }),
   },
   {
     name: "a cluster is shut down in order: its daemon, then its network",
@@ -84,15 +91,26 @@ export const CLUSTER_CASES: readonly Case[] = [
   },
   {
     name: "the path between pods drops packets",
-    run: (stage) =>
-      stage.expectFailover({
-        limitSeconds: PROMISED_SECONDS.path,
-        apply: () => breakPath(stage),
-        cause: SILENCE,
-      }),
+    async run(stage) {
+      const service = `${stage.shop.namespace}/${NO_STANDBY.name}`;
+      const { page } = await expectCritical(
+        stage,
+        /^PathBroken east: .*connection timed out/,
+        async (reports) => {
+          await untilWorkingPathShown(reports.page, service);
+          await stage.expectFailover({
+            limitSeconds: PROMISED_SECONDS.path,
+            apply: () => breakPath(stage),
+            cause: SILENCE,
+          });
+        },
+      );
+      await untilBrokenPathShown(page, service);
+      stage.afterRepair.defer(() => untilRepairShown(page, service));
+    },
   },
   {
-    name: "the path between pods rejects connections",
+    name: "the own cluster rejects all packets to the other's pods, except gossip",
     run: (stage) =>
       stage.expectFailover({ limitSeconds: PROMISED_SECONDS.path, apply: () => breakPath(stage, "REJECT") }),
   },

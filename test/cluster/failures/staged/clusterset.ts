@@ -114,6 +114,7 @@ export class Clusterset implements AsyncDisposable {
   async #open(): Promise<void> {
     const { server, client } = this;
     const startMs = performance.now();
+    this.#shell.useInThisProcess();
     this.#routes = this.#parts.use(new Routes(client));
     await recordAges(client.facts.nodes[0]!);
     // Only the cases of own-node-cases.ts use the client's second node.

@@ -8,6 +8,7 @@ import { allAddresses } from "./addresses.ts";
 import { AFTER_RESTART_MS } from "./cluster-cases.ts";
 import { SYSTEM, untilDaemonsRun } from "./daemon-pods.ts";
 import { until } from "./pods.ts";
+import { expectNeverCritical } from "./reported.ts";
 import { seconds } from "./results.ts";
 import { expectHarmlessRule } from "./service-cases.ts";
 import { ACTIVE_PASSIVE } from "./services.ts";
@@ -60,14 +61,14 @@ export const DAEMON_CASES: readonly Case[] = [
   {
     name: "a rollout of both daemons",
     run: (stage) =>
-      expectHarmless(stage, undefined, () =>
+      expectQuietRestart(stage, () =>
         Promise.all([stage.server, stage.client].map((cluster) => rollOut(cluster, SYSTEM, "causeway"))),
       ),
   },
   {
     name: "a restart of all daemon pods of the other cluster",
     run: (stage) =>
-      expectHarmless(stage, undefined, async () => {
+      expectQuietRestart(stage, async () => {
         await stage.server.kubectl.ok(`-n ${SYSTEM} delete pods -l app.kubernetes.io/name=causeway`);
         await untilDaemonsRun(stage.server);
       }),
@@ -131,6 +132,10 @@ function expectHarmless(
   afterMs = AFTER_RESTART_MS,
 ): Promise<void> {
   return stage.expectNoMove({ ...(name && { name }), apply: () => change().then(() => sleep(afterMs)) });
+}
+
+function expectQuietRestart(stage: Stage, restart: () => Promise<unknown>): Promise<void> {
+  return expectNeverCritical(stage, () => expectHarmless(stage, undefined, restart));
 }
 
 async function pause(cluster: TestCluster, forMs: number): Promise<void> {

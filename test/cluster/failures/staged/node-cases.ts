@@ -6,6 +6,7 @@ import { PROMISED_SECONDS } from "../promised-times.ts";
 import { isOnNodes, podRange } from "./addresses.ts";
 import { AFTER_RESTART_MS } from "./cluster-cases.ts";
 import { placeDaemons, stopDaemons } from "./daemon-pods.ts";
+import { expectNeverCritical } from "./reported.ts";
 import type { Case, Stage } from "./stage.ts";
 
 // The server's nodes, by index. Node 0 runs the control plane, and the daemons run on nodes 1 and 2. Nodes 2 and 3 are one zone,
@@ -48,22 +49,22 @@ export const DAEMON_OUTAGE: Case = {
   async run(stage) {
     const { set, server, undo } = stage;
     const other = await stage.openShop("dying");
-    await stage.expectNoMove({
-      name: "working pods keep their traffic",
-      async apply() {
-        await stopDaemons(server, undo);
-        const dead = other.pods.slice(2, 4);
-        await stage.expectFailover({
-          name: "some pods die",
-          shop: other,
-          limitSeconds: PROMISED_SECONDS.pod,
-          apply: () => other.removePods(dead),
-          isFailed: (address) => dead.some((pod) => pod.address === address),
-        });
-        await set.untilPeerState("unreachable");
-        await sleep(AFTER_RESTART_MS);
-      },
-    });
+    const apply = async () => {
+      await stopDaemons(server, undo);
+      const dead = other.pods.slice(2, 4);
+      await stage.expectFailover({
+        name: "some pods die",
+        shop: other,
+        limitSeconds: PROMISED_SECONDS.pod,
+        apply: () => other.removePods(dead),
+        isFailed: (address) => dead.some((pod) => pod.address === address),
+      });
+      await set.untilPeerState("unreachable");
+      await sleep(AFTER_RESTART_MS);
+    };
+    await expectNeverCritical(stage, () =>
+      stage.expectNoMove({ name: "working pods keep their traffic", apply }),
+    );
     await expectNodeToBeLeft(stage, []);
   },
 };

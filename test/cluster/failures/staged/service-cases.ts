@@ -5,6 +5,7 @@ import { resourcePath } from "../../support/test-cluster.ts";
 import { addRule } from "../../truth/faults.ts";
 import { PROMISED_SECONDS } from "../promised-times.ts";
 import { deletePods, type Pod, SLOWLY_ENDING, startPods, until } from "./pods.ts";
+import { expectCritical, expectNeverCritical } from "./reported.ts";
 import { ACTIVE_PASSIVE, NO_POLICY } from "./services.ts";
 import { APP, listUnusedAddresses, PORT, type Shop, type ShopOptions } from "./shop.ts";
 import { type Case, type Group, OBSERVED_MS, type Stage } from "./stage.ts";
@@ -26,7 +27,9 @@ export const SERVICE_FAILURES: readonly Case[] = [
       };
       undo.defer(() => setTargetPort(PORT.port));
       const apply = () => setTargetPort(PORT.port + 1);
-      await stage.expectFailover({ limitSeconds: PROMISED_SECONDS.port, apply, cause: /refus/ });
+      await expectCritical(stage, /^NoReachableEndpoint shop\/no-standby: .*refuse connections/, () =>
+        stage.expectFailover({ limitSeconds: PROMISED_SECONDS.port, apply, cause: /refus/ }),
+      );
     },
   },
   { name: "one ready pod refuses", run: (stage) => expectPodToBeLeft(stage, stage.shop.pods[0]!, RESET) },
@@ -107,7 +110,7 @@ export const ROLLOUT: Case = {
       await shop.addPods();
       await shop.untilHealthy();
     };
-    await stage.expectNoMove({ shop, apply });
+    await expectNeverCritical(stage, () => stage.expectNoMove({ shop, apply }));
   },
 };
 

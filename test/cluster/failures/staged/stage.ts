@@ -67,6 +67,8 @@ export class Stage {
   readonly client: TestCluster;
   /** Repairs what the case has broken. */
   readonly undo = new AsyncDisposableStack();
+  /** Runs when traffic has returned after the repair. */
+  readonly afterRepair = new AsyncDisposableStack();
   readonly results: Result[] = [];
   /** Lines for the output of the test. */
   readonly notes: string[] = [];
@@ -105,6 +107,7 @@ export class Stage {
     await this.set.untilHealthy(needsThird);
     this.#healthySinceMs.set(this.shop, Date.now());
     await using _shops = this.#shops;
+    await using _afterRepair = this.afterRepair;
     await using undo = this.undo;
     await run(this);
     const repairedMs = Date.now();
