@@ -7,8 +7,8 @@ import { fileURLToPath } from "node:url";
 import { reconfigure } from "../situations/reconfigure.ts";
 import type { KubeObject } from "../support/api-client.ts";
 import { writes } from "../support/audit.ts";
-import { HELLO, helloService } from "../support/hello.ts";
-import type { Service } from "../support/objects.ts";
+import { HELLO, headlessService, helloService } from "../support/hello.ts";
+import { endpointsOf, type Service } from "../support/objects.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { needsKubernetes } from "../support/versions.ts";
@@ -168,4 +168,30 @@ test("a daemon that restarts while its peers run writes only ClusterSetMembers a
   const unexpected = writes(importer, sinceMs).filter((write) => !WRITES_OF_A_START.test(write));
   assert.deepEqual(unexpected, []);
   await scene.lookedUp(importer, "A", ({ addresses }) => addresses.length === 1);
+});
+
+test("a daemon that starts while all peers are stopped deletes nothing (submariner-io/lighthouse#1675, istio/istio#38440)", async () => {
+  await using scene = await Scene.open(clusters);
+  const addresses = await scene.deploy(exporter, { service: headlessService() });
+  await scene.export(exporter);
+  await scene.slices(importer, exporter, 1);
+  await scene.ready(importer, "True", "Ready"); // The daemon writes this condition last.
+  const others = clusters.filter((cluster) => cluster !== importer);
+  await importer.waitForNamespaceCleanup();
+  const sinceMs = Date.now();
+  {
+    using away = new DisposableStack();
+    for (const cluster of others) away.use(cluster.daemon.stopped());
+    await importer.restart("SIGKILL");
+    await scene.lookedUp(importer, "A", (lookup) => lookup.addresses.join() === addresses[0]);
+    await scene.stays(3_000, "the endpoints stay", async () => {
+      const slices = await importer.importedSlices(scene.namespace, HELLO, exporter.id);
+      return endpointsOf(slices).length === addresses.length;
+    });
+  }
+  for (const cluster of others) await cluster.waitUntilReady();
+  assert.deepEqual(
+    writes(importer, sinceMs).filter((write) => /^delete|serviceimports|services /.test(write)),
+    [],
+  );
 });
