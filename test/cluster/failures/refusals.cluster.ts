@@ -5,10 +5,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { hostPort } from "../harness/topology.ts";
+import { seconds } from "../log.ts";
 import { auditEvents } from "../support/audit.ts";
 import { HELLO, helloService } from "../support/hello.ts";
 import type { Service, ServiceImport } from "../support/objects.ts";
-import { Scene } from "../support/scene.ts";
+import { CONTROLLERS_WITHIN_MS, Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { refuseServices, startWebhook } from "../support/webhook.ts";
 
@@ -24,16 +25,18 @@ async function exportHello(scene: Scene): Promise<void> {
 }
 
 describe("refusals", { concurrency: true }, () => {
-  test("an exceeded quota is reported on the import, which becomes ready once the quota allows it", async () => {
+  test("an exceeded quota is reported on the import, which becomes ready once the quota allows it", async (t) => {
     await using scene = await Scene.open(clusters);
     await importer.create(scene.path("resourcequotas"), {
       metadata: { name: "none" },
       spec: { hard: { services: "0" } },
     });
-    await scene.within(10_000, "the quota to take effect", async () => {
+    const createdMs = performance.now();
+    await scene.within(CONTROLLERS_WITHIN_MS, "the quota to take effect", async () => {
       const quota = await importer.api.find<Quota>(scene.path("resourcequotas", "none"));
       return quota?.status?.used;
     });
+    t.diagnostic(`the quota took effect after ${seconds(createdMs)}`);
     await exportHello(scene);
     const { message } = await scene.ready(importer, "False", "Pending");
     assert.match(message, /exceeded quota: none/);
@@ -45,7 +48,7 @@ describe("refusals", { concurrency: true }, () => {
     await using scene = await Scene.open(clusters);
     const setQuota = async (services: string) => {
       await importer.api.merge(scene.path("resourcequotas", "team"), { spec: { hard: { services } } });
-      await scene.within(20_000, "the quota to count the derived Service", async () => {
+      await scene.within(CONTROLLERS_WITHIN_MS, "the quota to count the derived Service", async () => {
         const { status } = (await importer.api.find<Quota>(scene.path("resourcequotas", "team")))!;
         return (status?.hard?.services === services && status.used?.services === "1") || undefined;
       });

@@ -19,11 +19,11 @@ import { type Resource, resourcePath, type TestCluster } from "./test-cluster.ts
 /** How long the public conformance suite waits for imports, conditions, deletions and names. */
 const WITHIN_MS = 20_000;
 /**
- * Time limit for service accounts, pods and slices. An outage of the API server raises the back-off of client-go's reflectors
- * to 30 to 60 s, and it stays there until two minutes pass without an error. After the next restart, the controllers of
- * Kubernetes can wait twice: to watch again, and then to list, because their resource version is too old.
+ * Time limit for service accounts, pods, slices and quotas. An outage of the API server raises the back-off of client-go's
+ * reflectors to 30 to 60 s, and it stays there until two minutes pass without an error. After the next restart, the
+ * controllers of Kubernetes can wait twice: to watch again, and then to list, because their resource version is too old.
  */
-const SLICES_WITHIN_MS = 150_000;
+export const CONTROLLERS_WITHIN_MS = 150_000;
 /**
  * Creation timestamps have a resolution of one second. An export that is created after this delay is always the younger one.
  */
@@ -80,10 +80,10 @@ export class Scene implements AsyncDisposable {
     await waitFor(
       `the service account of ${namespace} in ${cluster.id}`,
       () => cluster.api.find(`/api/v1/namespaces/${namespace}/serviceaccounts/default`),
-      { timeoutMs: SLICES_WITHIN_MS },
+      { timeoutMs: CONTROLLERS_WITHIN_MS },
     );
     await cluster.create(this.path("pods"), requestPod());
-    await this.within(SLICES_WITHIN_MS, `pod ${REQUEST} of ${cluster.id} to run`, async () => {
+    await this.within(CONTROLLERS_WITHIN_MS, `pod ${REQUEST} of ${cluster.id} to run`, async () => {
       const pods = await cluster.pods(namespace, "");
       return pods.some(isReady) || undefined;
     });
@@ -110,7 +110,7 @@ export class Scene implements AsyncDisposable {
   }
 
   #readyPods(cluster: TestCluster, count: number): Promise<readonly string[]> {
-    return this.within(SLICES_WITHIN_MS, `${count} pods of ${HELLO} in ${cluster.id}`, async () => {
+    return this.within(CONTROLLERS_WITHIN_MS, `${count} pods of ${HELLO} in ${cluster.id}`, async () => {
       const pods = await cluster.pods(this.namespace, `app=${HELLO}`);
       const ready = pods.filter((pod) => isReady(pod) && pod.metadata.deletionTimestamp === undefined);
       if (ready.length !== count) return undefined;
@@ -217,7 +217,7 @@ export class Scene implements AsyncDisposable {
     endpointCount: number,
   ): Promise<readonly EndpointSlice[]> {
     const { ipFamilies = [] } = (await this.imported(cluster)).spec;
-    return this.within(SLICES_WITHIN_MS, `the slices of ${from.id} in ${cluster.id}`, async () => {
+    return this.within(CONTROLLERS_WITHIN_MS, `the slices of ${from.id} in ${cluster.id}`, async () => {
       const slices = await cluster.importedSlices(this.namespace, HELLO, from.id);
       const counts = ipFamilies.map(
         (family) =>
@@ -276,7 +276,7 @@ export class Scene implements AsyncDisposable {
 
   /** Connects until an answer contains `text`. */
   connected(cluster: TestCluster, text: string, host: string, port = 42, flags = ""): Promise<string> {
-    return this.within(SLICES_WITHIN_MS, `"${text}" from ${host} ${port} in ${cluster.id}`, async () => {
+    return this.within(CONTROLLERS_WITHIN_MS, `"${text}" from ${host} ${port} in ${cluster.id}`, async () => {
       const output = await this.connect(cluster, host, port, flags);
       if (output.includes(text)) return output;
       const slices = await cluster.importedSlices(this.namespace, HELLO);
