@@ -125,6 +125,7 @@ export class Replicas {
 
   /** Returns the session with another replica that is connected to the cluster. */
   sessionTowards(cluster: ClusterId): Session | undefined {
+    if (this.#forgottenUntilMs.has(cluster)) return undefined;
     for (const [session, clusters] of this.#connectedTo) if (clusters.has(cluster)) return session;
     return undefined;
   }
@@ -163,8 +164,6 @@ export class Replicas {
 
   /** Called every second. Records a sign of life for each cluster that is connected to another replica. */
   tick(): void {
-    for (const [cluster, untilMs] of this.#forgottenUntilMs)
-      if (untilMs <= this.#context.nowMs) this.#forgottenUntilMs.delete(cluster);
     for (const clusters of this.#connectedTo.values())
       for (const cluster of clusters) this.#setConnected(cluster, true);
     this.reportConnections(); // The heartbeats of a peer may have changed `apiDown`.
@@ -174,6 +173,14 @@ export class Replicas {
   forget(cluster: ClusterId): void {
     this.#forgottenUntilMs.set(cluster, this.#context.nowMs + FORGET_MS);
     this.reportConnections();
+  }
+
+  /** Ends {@link FORGET_MS} for the clusters for which it has passed, and returns them. */
+  takeForgotten(): readonly ClusterId[] {
+    const { nowMs } = this.#context;
+    const ended = [...this.#forgottenUntilMs].flatMap(([id, untilMs]) => (untilMs <= nowMs ? id : []));
+    for (const cluster of ended) this.#forgottenUntilMs.delete(cluster);
+    return ended;
   }
 
   receiveReport(session: Session, report: Heard): void {
@@ -262,8 +269,8 @@ export class Replicas {
 
   /** Records whether another replica is connected to a cluster. An unknown cluster becomes a member. */
   #setConnected(cluster: ClusterId, isConnected: boolean): void {
-    const mayAdd = this.#membership.hasRoomFor(cluster) && !this.#forgottenUntilMs.has(cluster);
-    if (isConnected && mayAdd) this.#membership.getOrAdd(cluster);
+    if (this.#forgottenUntilMs.has(cluster)) return;
+    if (isConnected && this.#membership.hasRoomFor(cluster)) this.#membership.getOrAdd(cluster);
     this.#membership.get(cluster)?.replicaConnectionChanged(isConnected);
   }
 

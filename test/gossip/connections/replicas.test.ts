@@ -254,6 +254,21 @@ test("Replicas.forget reports the end of the connection, and ignores reports of 
   assert.equal(east.member(WEST).verdict, "connected", "it has joined again at the other replica");
 });
 
+test("Replicas.forget leaves no member behind if the deleted peer connects before its CA is removed, and is then refused", () => {
+  const { east, replica } = follower(numbered(4n, 1));
+  east.accept(WEST).greet();
+  replica.send({ kind: "heard", clusters: [WEST] });
+  east.handle({ kind: "forget", cluster: WEST });
+  const late = east.accept(WEST);
+  advanceAlive(east, [replica], 1_000);
+  // The leader creates a ClusterSetMember for a peer in any other state.
+  assert.equal(east.member(WEST).verdict, "unknown");
+  late.fail();
+  replica.send({ kind: "heard", clusters: [] });
+  advanceAlive(east, [replica], 11_000);
+  assert.equal(east.core.members().length, 1);
+});
+
 test("Peer.sessionSilent closes the session although another replica is connected, and follows the log through that replica", () => {
   const { east, replica } = follower(numbered(4n, 1));
   const west = east.accept(WEST).greet();
