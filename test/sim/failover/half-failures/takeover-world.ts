@@ -24,6 +24,8 @@ interface Service {
   readonly inWest: { pod: number; isExported: boolean };
   /** How often the export has been deleted or created, and west has not followed. */
   pendingToggles: number;
+  /** The replicas whose watch was late at a creation of the export. Each may publish that creation once. */
+  readonly missedCreation: Set<SceneReplica>;
 }
 
 /**
@@ -47,7 +49,8 @@ export class TakeoverWorld implements AsyncDisposable {
       this.#lastPod += 1;
       const state = { pod: this.#lastPod, isExported: true };
       this.#scene.export(name, addressOf(state.pod));
-      return { name, ...state, port: 80, isDrained: false, inWest: state, pendingToggles: 0 };
+      const history = { inWest: state, pendingToggles: 0, missedCreation: new Set<SceneReplica>() };
+      return { name, ...state, port: 80, isDrained: false, ...history };
     });
   }
 
@@ -96,8 +99,11 @@ export class TakeoverWorld implements AsyncDisposable {
       service.isExported = !service.isExported;
       service.isDrained = false;
       service.pendingToggles += 1;
-      if (service.isExported) scene.annotate(name, {});
-      else scene.api.remove(EXPORTS, `shop/${name}`);
+      if (service.isExported) {
+        for (const each of this.#replicas)
+          if (each.balancer.isLate("serviceexports")) service.missedCreation.add(each);
+        scene.annotate(name, {});
+      } else scene.api.remove(EXPORTS, `shop/${name}`);
     }
     return `${name} becomes ${wantedText(service)}`;
   }
@@ -209,7 +215,7 @@ export class TakeoverWorld implements AsyncDisposable {
     const address = this.#scene.podInWest(name);
     const isExported = this.#scene.inWest(name) !== undefined;
     const pod = address === undefined ? inWest.pod : Number(address.split(".")[3]);
-    // The prices of D66: the leader has missed a change both in a watch and in the log, or the export is new to it.
+    // The prices of D66: the leader has missed a change both in a watch and in the log, or its watch has missed the export's creation.
     const lacksLog = this.#scene.hasMissedLog(signer);
     const report = (text: string, isPrice: boolean): void => {
       if (!isPrice) this.#violations.push(`${this.#nameOf(signer)} ${text}`);
@@ -223,7 +229,8 @@ export class TakeoverWorld implements AsyncDisposable {
     if (service.pendingToggles < 0) {
       report(
         isExported ? `published the deleted export ${name}` : `withdrew the live export ${name}`,
-        signer.balancer.isLate("serviceexports") && lacksLog,
+        (signer.balancer.isLate("serviceexports") && lacksLog) ||
+          (isExported && service.missedCreation.delete(signer)),
       );
       service.pendingToggles = 1; // Its correction.
     }
