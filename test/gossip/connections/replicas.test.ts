@@ -267,6 +267,9 @@ test("Replicas.forget leaves no member behind if the deleted peer connects befor
   replica.send({ kind: "heard", clusters: [] });
   advanceAlive(east, [replica], 11_000);
   assert.equal(east.core.members().length, 1);
+  east.accept(WEST).fail();
+  advanceAlive(east, [replica], 40_000);
+  assert.equal(east.member(WEST).verdict, "unreachable", "a later attempt to join stays on record");
 });
 
 test("Peer.sessionSilent closes the session although another replica is connected, and follows the log through that replica", () => {
