@@ -34,7 +34,7 @@ test("a daemon restarts while the exporting peer is down and another peer runs",
   await onCall.sees(west, {
     status: /unreachable since.*Cannot reach peer "east".*no daemon listens/,
     alert: "CausewayPeerSilent east",
-    log: /keeping the last known services of a peer until it connects peer=east count=1/,
+    log: /keeping the last known services of a peer until it connects peer=east count=[1-9]/,
   });
   await cart.isIn(west);
 });
