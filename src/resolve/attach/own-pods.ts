@@ -57,6 +57,7 @@ export function findOwnPods(
     nearness: 0,
     record: { ...imported.clusters[0]!.record, ports: attached.ports },
     endpoints: pods.map(toImported),
+    ...(attached.selectsNoPods && { selectsNoPods: true }),
     ...(keptFailures.length > 0 && { keptFailures }),
   };
 }
