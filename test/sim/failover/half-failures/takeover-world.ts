@@ -26,6 +26,8 @@ interface Service {
   pendingToggles: number;
   /** The replicas whose watch was late at a creation of the export. Each may publish that creation once. */
   readonly missedCreation: Set<SceneReplica>;
+  /** The replicas whose watch of EndpointSlices was late at its last creation. Each may publish an old pod once. */
+  createdWithOldPods: Set<SceneReplica>;
 }
 
 /**
@@ -49,7 +51,12 @@ export class TakeoverWorld implements AsyncDisposable {
       this.#lastPod += 1;
       const state = { pod: this.#lastPod, isExported: true };
       this.#scene.export(name, addressOf(state.pod));
-      const history = { inWest: state, pendingToggles: 0, missedCreation: new Set<SceneReplica>() };
+      const history = {
+        inWest: state,
+        pendingToggles: 0,
+        missedCreation: new Set<SceneReplica>(),
+        createdWithOldPods: new Set<SceneReplica>(),
+      };
       return { name, ...state, port: 80, isDrained: false, ...history };
     });
   }
@@ -100,8 +107,9 @@ export class TakeoverWorld implements AsyncDisposable {
       service.isDrained = false;
       service.pendingToggles += 1;
       if (service.isExported) {
-        for (const each of this.#replicas)
-          if (each.balancer.isLate("serviceexports")) service.missedCreation.add(each);
+        const listLate = (plural: string) => this.#replicas.filter(({ balancer }) => balancer.isLate(plural));
+        for (const each of listLate("serviceexports")) service.missedCreation.add(each);
+        service.createdWithOldPods = new Set(listLate("endpointslices"));
         scene.annotate(name, {});
       } else scene.api.remove(EXPORTS, `shop/${name}`);
     }
@@ -215,7 +223,7 @@ export class TakeoverWorld implements AsyncDisposable {
     const address = this.#scene.podInWest(name);
     const isExported = this.#scene.inWest(name) !== undefined;
     const pod = address === undefined ? inWest.pod : Number(address.split(".")[3]);
-    // The prices of D66: the leader has missed a change both in a watch and in the log, or its watch has missed the export's creation.
+    // The prices of D66: the leader has missed a change both in a watch and in the log, or a watch was late at the export's creation.
     const lacksLog = this.#scene.hasMissedLog(signer);
     const report = (text: string, isPrice: boolean): void => {
       if (!isPrice) this.#violations.push(`${this.#nameOf(signer)} ${text}`);
@@ -223,7 +231,8 @@ export class TakeoverWorld implements AsyncDisposable {
     if (pod < inWest.pod)
       report(
         `returned ${name} from pod ${addressOf(inWest.pod)} to ${address}`,
-        signer.balancer.isLate("endpointslices") && (lacksLog || !inWest.isExported),
+        signer.balancer.isLate("endpointslices") &&
+          (lacksLog || !inWest.isExported || service.createdWithOldPods.delete(signer)),
       );
     if (isExported !== inWest.isExported) service.pendingToggles -= 1;
     if (service.pendingToggles < 0) {
