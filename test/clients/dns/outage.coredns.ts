@@ -25,6 +25,9 @@ import { buildCoreDnsVersion } from "./coredns-versions.ts";
 /** Longer than any TTL of the daemon. After this time, CoreDNS queries the daemon again or serves a stale answer. */
 const EXPIRED_MS = 6_500;
 
+/** CoreDNS redials a closed port so often that it would take the daemon's port on 127.0.0.1 as its source port. */
+const DAEMON_ADDRESS: HostPort = { host: "127.0.0.2", port: 0 };
+
 before(async () => {
   for (const { version } of BLOCKS) await buildCoreDnsVersion(version);
 });
@@ -73,7 +76,7 @@ async function serveWithHistory(start: (daemon: HostPort) => ReturnType<typeof s
       service("allocated"),
       pods(true),
     ],
-    DAEMON,
+    { ...DAEMON, listen: [DAEMON_ADDRESS] },
   );
   const coredns = await start(daemon.addresses[0]!);
   const names = ["known", "exported-after-denial", "exported-again", "ready-again", "allocated", "deleted"];
