@@ -140,27 +140,34 @@ test("verify proves names, packets and failover, and deletes its namespace", asy
 
 test("verify fails if the reserve gets traffic beside the own pod", async (t) => {
   const east = clusters.find(({ id }) => id === "east")!;
-  // The HTTP port of a daemon stands in for the reserve: of two entries for the same address, kube-proxy would read either one.
-  const address = await west.kubectl.ok(
-    "-n causeway-system get pods -l app.kubernetes.io/name=causeway -o jsonpath={.items[0].status.podIP}",
-  );
-  const query =
-    "-n leak get services -l causeway.dev/managed-by -o jsonpath={.items[?(@.spec.selector)].metadata.name}";
-  const useReserve = async () => {
-    const service = await waitFor(
-      "the derived Service",
-      async () => (await east.kubectl.ok(query)) || undefined,
-      WAIT,
+  const query = "-n leak get services -l causeway.dev/managed-by -o jsonpath={.items[?(@.spec.selector)]}";
+  const findDerived = async ({ kubectl }: TestCluster) =>
+    JSON.parse(
+      await waitFor("the derived Service", async () => (await kubectl.ok(query)) || undefined, WAIT),
     );
-    const slice = {
+  const create = ({ kubectl }: TestCluster, object: object) =>
+    kubectl.ok("-n leak create -f - -o jsonpath={.spec.ports[0].nodePort}", [], {
+      input: JSON.stringify(object),
+    });
+  // A node port leads to the pod in west: of two entries for that pod's own address, kube-proxy would read either one.
+  const useReserve = async () => {
+    const [inEast, inWest] = await Promise.all([east, west].map(findDerived));
+    const { selector, ports } = inWest.spec;
+    const nodePort = await create(west, {
+      apiVersion: "v1",
+      kind: "Service",
+      metadata: { name: "reserve" },
+      spec: { type: "NodePort", selector, ports },
+    });
+    const address = await west.kubectl.ok("get nodes -o jsonpath={.items[0].status.addresses[0].address}");
+    await create(east, {
       apiVersion: "discovery.k8s.io/v1",
       kind: "EndpointSlice",
-      metadata: { name: "reserve", labels: { "kubernetes.io/service-name": service } },
+      metadata: { name: "reserve", labels: { "kubernetes.io/service-name": inEast.metadata.name } },
       addressType: address.includes(":") ? "IPv6" : "IPv4",
-      ports: [{ name: "http", port: 8300 }],
+      ports: [{ name: ports[0].name, port: Number(nodePort) }],
       endpoints: [{ addresses: [address] }],
-    };
-    await shell.run(`echo '${JSON.stringify(slice)}' | kubectl -n leak create -f -`, east);
+    });
   };
   for (const { kubectl } of [east, west]) {
     await kubectl.ok("create namespace leak");

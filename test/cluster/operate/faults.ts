@@ -20,7 +20,11 @@ async function dropPackets(from: ClusterFacts, to: ClusterFacts): Promise<void> 
   const { podCidrs, nodes, loadBalancerPrefix } = plans.find(({ id }) => id === from.id)!;
   const sources = [...podCidrs, ...nodes.flatMap(({ addresses }) => addresses), `${loadBalancerPrefix}.0/24`];
   const rule = `iptables -w -t raw ${isStart ? "-I" : "-D"} PREROUTING -s ${sources.join(",")} -j DROP`;
-  for (const { namespace } of to.nodes) await run("ip", ["netns", "exec", namespace, ...rule.split(" ")]);
+  // As the manual requires, the drill `link` blocks only gossip.
+  const matches = kind === "link" ? [" -p tcp --dport 7300", " -p tcp --sport 7300"] : [""];
+  for (const { namespace } of to.nodes)
+    for (const match of matches)
+      await run("ip", ["netns", "exec", namespace, ...`${rule}${match}`.split(" ")]);
 }
 
 /** All nodes are cordoned, so that the pods are not replaced in another zone. */
