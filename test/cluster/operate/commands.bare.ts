@@ -159,7 +159,9 @@ test("verify fails if the reserve gets traffic beside the own pod", async (t) =>
       metadata: { name: "reserve" },
       spec: { type: "NodePort", selector, ports },
     });
-    const address = await west.kubectl.ok("get nodes -o jsonpath={.items[0].status.addresses[0].address}");
+    const address = await west.kubectl.ok(
+      "get nodes -o jsonpath={.items[0].status.addresses[?(@.type=='InternalIP')].address}",
+    );
     await create(east, {
       apiVersion: "discovery.k8s.io/v1",
       kind: "EndpointSlice",
