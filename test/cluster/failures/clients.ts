@@ -81,7 +81,15 @@ export class Clients implements AsyncDisposable {
   /** Makes the other cluster the preferred and only exporter. */
   async leaveOnlyRemotePods(): Promise<void> {
     await this.prefer(this.#other);
-    for (const name of [HELLO, STICKY, PEERS]) await this.#own.unexport(this.scene.namespace, name);
+    const { namespace } = this.scene;
+    for (const name of [HELLO, STICKY, PEERS]) {
+      await this.#own.unexport(namespace, name);
+      await waitFor(
+        `${name} to have one exporter`,
+        async () => (await this.#own.serviceImport(namespace, name))?.status?.clusters?.length === 1,
+        { timeoutMs: MOVED_WITHIN_MS },
+      );
+    }
     await this.answeredBy(this.#other);
   }
 
