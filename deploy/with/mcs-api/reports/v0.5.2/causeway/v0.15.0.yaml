@@ -271,5 +271,5 @@ total: 28
 implementation:
     organization: Causeway
     project: Causeway
-    version: 0.14.0
+    version: 0.15.0
     url: ""
