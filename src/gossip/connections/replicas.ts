@@ -175,7 +175,7 @@ export class Replicas {
     this.reportConnections();
   }
 
-  /** Ends {@link FORGET_MS} for the clusters for which it has passed, and returns them. */
+  /** Returns the clusters that were deleted at least {@link FORGET_MS} ago, each only once. Reports about them count again from now on. */
   takeForgotten(): readonly ClusterId[] {
     const { nowMs } = this.#context;
     const ended = [...this.#forgottenUntilMs].flatMap(([id, untilMs]) => (untilMs <= nowMs ? id : []));
