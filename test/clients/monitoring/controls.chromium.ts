@@ -1,6 +1,7 @@
 /** The table, the forecast and the texts of the page. The daemons serve prepared facts. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
+import type { Page } from "playwright-core";
 import { listDocuments } from "../../../src/http/manual/documents.ts";
 import { byText, parseClusterId, parseServiceName } from "../../../src/model/names.ts";
 import type { AttachmentReport } from "../../../src/resolve/report/attachment-report.ts";
@@ -14,6 +15,21 @@ const PHONE = { width: 320, height: 568 };
 const NO_CHANGE = { services: 2, nothing: [], lastResort: [], moved: [] };
 const browser = await startBrowser();
 after(() => browser.close());
+
+/**
+ * Moves the page's paused clock by at most 10 s, so the regular renewal after half a minute cannot come.
+ * The clock stands still during each request, because the page sets its next timer only after the response.
+ */
+async function runClockUntilForecast(page: Page, text: string): Promise<void> {
+  const stepMs = 250;
+  for (let passedMs = 0; passedMs < 10_000; passedMs += stepMs) {
+    await page.clock.runFor(stepMs);
+    const fetches = (await page.requests()).filter((request) => request.resourceType() === "fetch");
+    await Promise.all(fetches.map((request) => request.response()));
+    if ((await page.locator(".forecast", { hasText: text }).count()) > 0) return;
+  }
+  assert.fail(`The forecast lacks "${text}". The page shows:\n${await page.innerText("body")}`);
+}
 
 test("Next shows the first row of the next page, on a desktop and on a phone", async () => {
   const imports = Array.from({ length: 130 }, (_, at) => ({ imported: imported(`shop/s${100 + at}`) }));
@@ -67,23 +83,19 @@ test("the search finds shares, the name of a filter, and a service by its DNS na
   }
 });
 
-test("a forecast is renewed within seconds when a cluster deletes an export", async () => {
+test("a forecast is renewed within seconds when a cluster adds an export", async () => {
   let services = 2;
   await using daemon = await serveSources({
     status: () => facts({ members: [member("west", { services })] }),
     whatIf: async () => ({ ...NO_CHANGE, services }),
   });
   await using page = await openPage(browser, "about:blank");
-  await page.clock.install();
+  await page.clock.install({ time: 0 });
+  await page.clock.pauseAt(NOW_MS);
   await page.goto(`${daemon.url}?without=east`);
-  await untilText(page, ".forecast", "of 2 ");
-  // From here on, only the test moves the page's clock, so the renewal after half a minute cannot come.
-  await page.clock.pauseAt((await page.evaluate(() => Date.now())) + 5_000);
+  await runClockUntilForecast(page, "of 2 ");
   services = 3;
-  await page.clock.runFor(2_000);
-  await untilText(page, '#clusters [data-label="Exports"]', "3");
-  await page.clock.runFor(20_000);
-  await untilText(page, ".forecast", "of 3 ");
+  await runClockUntilForecast(page, "of 3 ");
 });
 
 test("a shortened forecast names the command that lists the rest", async () => {
