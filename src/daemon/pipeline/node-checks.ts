@@ -1,7 +1,8 @@
 import type { Logger } from "pino";
 import type { Config } from "../../config/config.ts";
 import { completeHandshake, type Handshakes } from "../../health/handshake/handshakes.ts";
-import { NodeCheck, pickReferences } from "../../health/own-nodes.ts";
+import { pickReferences } from "../../health/node-choice.ts";
+import { NodeCheck } from "../../health/own-nodes.ts";
 import { type LeaseAccess, UnrepairedNodes } from "../../health/unrepaired-nodes.ts";
 import { WitnessCheck } from "../../health/witnesses.ts";
 import type { Informer } from "../../kubernetes/informer/informer.ts";

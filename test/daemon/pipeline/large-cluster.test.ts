@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { AddressChanges } from "../../../src/daemon/pipeline/address-changes.ts";
 import { pickControlPods } from "../../../src/daemon/pipeline/control-pods.ts";
 import { followCheckedNodes, listCheckedNodes } from "../../../src/daemon/pipeline/node-checks.ts";
-import { pickReferences } from "../../../src/health/own-nodes.ts";
+import { pickReferences } from "../../../src/health/node-choice.ts";
 import { Translations } from "../../../src/model/network/translation.ts";
 import { hashText } from "../../../src/resolve/selection/hash.ts";
 import type { Json } from "../../kubernetes/memory-api.ts";
