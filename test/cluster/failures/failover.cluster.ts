@@ -6,9 +6,8 @@
 import assert from "node:assert/strict";
 import { after, before, type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { HELLO, helloService } from "../support/hello.ts";
+import { HELLO } from "../support/hello.ts";
 import { unplug } from "../support/packets.ts";
-import { Scene } from "../support/scene.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
 import type { TrafficStats } from "../support/traffic.ts";
 import { needsKubernetes } from "../support/versions.ts";
@@ -25,10 +24,6 @@ import {
 const { clusters } = openClusters();
 /** The clients run in `own`. The other cluster has the same service, and two nodes in two zones if it is `east`. */
 const [other, own] = [clusters[0]!, clusters.at(-1)!];
-
-/** Maximum times until a ClusterSetMember shows the pause of a daemon, and its end. */
-const UNREACHABLE_WITHIN_MS = 8_000;
-const CONNECTED_WITHIN_MS = 5_000;
 
 let clients: Clients;
 
@@ -106,45 +101,6 @@ test("traffic moves to the reserve while the local daemon is stopped", needsKube
   const outage = { begin: () => scaledToZero(own), best: own, fallback: other, targets: AT_ADDRESSES };
   const { during } = await runOutage(t, outage);
   assert.ok(during.TCP!.lastLostMs < 5_000);
-});
-
-/** Exports a service without a policy from these clusters. @returns the address of the pod in each */
-async function exportFrom(scene: Scene, exporters: readonly TestCluster[], service = helloService()) {
-  const deployed = await Promise.all(exporters.map((cluster) => scene.deploy(cluster, { service })));
-  for (const cluster of exporters) await scene.export(cluster);
-  const addresses = deployed.map(([address]) => address!);
-  await scene.connected(own, `pod ip ${addresses[0]}`, scene.name);
-  return addresses;
-}
-
-// As in Submariner Lighthouse's test of an unhealthy cluster.
-test("without the health check, traffic leaves an exporter whose daemon is paused, and returns, without a lost request", async (t) => {
-  await using only = await Scene.open(clusters);
-  await using shared = await Scene.open(clusters);
-  const [[onlyPod], [theirs, ours]] = await Promise.all([
-    exportFrom(only, [other]),
-    exportFrom(shared, [other, own], helloService({ sessionAffinity: "None", sessionAffinityConfig: null })),
-  ]);
-  await clients.prefer(other);
-  const begin = async () => {
-    using pause = new DisposableStack();
-    pause.use(other.daemon.paused());
-    await own.waitForPeerState(other, "unreachable", UNREACHABLE_WITHIN_MS);
-    await shared.within(10_000, "ten answers in a row from the cluster's own pod", async () => {
-      const answers = await shared.answers(own, 10);
-      return answers.length === 10 && answers.every(({ pod }) => pod === ours);
-    });
-    await only.lookedUp(own, "A", ({ addresses }) => addresses.length === 1);
-    assert.deepEqual(
-      (await only.answers(own, 5)).map(({ pod }) => pod),
-      Array(5).fill(onlyPod),
-    );
-    return pause.move();
-  };
-  const afterEnd = () => own.waitForPeerState(other, "connected", CONNECTED_WITHIN_MS);
-  const { during, afterwards } = await runOutage(t, { begin, afterEnd, best: other, fallback: own });
-  for (const statsByTarget of [during, afterwards]) assertNoneLost(statsByTarget);
-  await shared.connected(own, `pod ip ${theirs}`, shared.name);
 });
 
 test("without the health check, traffic leaves one disconnected peer and returns, and its own services keep their ClusterSet IPs", async (t) => {

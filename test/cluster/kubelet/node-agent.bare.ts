@@ -1,6 +1,7 @@
 /** A short case of the node agent, which also runs with `--overlay`. The tests in ../pools have all clients and scenes. */
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { NODE_AGENT_NAME } from "../../../src/model/node-agent.ts";
 import { createNamespace, startPods, until } from "../failures/staged/pods.ts";
 import { apply } from "../gitops/cluster-steps.ts";
@@ -10,7 +11,8 @@ import { Results } from "../pools/results.ts";
 import { HELLO } from "../support/hello.ts";
 import { unplug } from "../support/packets.ts";
 import { resourcePath, type TestCluster } from "../support/test-cluster.ts";
-import { rollOut, untilRolledOut } from "../truth/faults.ts";
+import { rollOut, untilPath, untilRolledOut } from "../truth/faults.ts";
+import { AFTERMATH_MS, assertNeverCritical } from "../truth/reports.ts";
 import { east, ON_REAL_NODES, podWithCheckout, SHOP, shell, TARGET, west } from "./shop.ts";
 
 const CLIENT = "grpc-js";
@@ -58,6 +60,7 @@ describe("a gRPC client with default settings, on a node with the agent", ON_REA
   let results: Results;
   after(() => results?.[Symbol.dispose]());
   before(async () => {
+    shell.useInThisProcess();
     await Promise.all([
       shell.run(`causeway install --image ${IMAGE}`, east),
       shell.run(`causeway install --image ${IMAGE} --node-agent on`, west),
@@ -98,11 +101,20 @@ describe("a gRPC client with default settings, on a node with the agent", ON_REA
     assert.doesNotMatch(await agentLog(), /connections reset|handshakes deleted|"warn"/);
   });
 
-  test("is reset after a power loss, and reaches the standby", async (t) => {
-    const sinceMs = Date.now();
-    await using _off = await unplug(east.facts.nodes);
-    await until("responses of west", () => assert.ok(results.movedAfterMs(CLIENT, west, sinceMs)));
-    t.diagnostic(`back after ${results.movedAfterMs(CLIENT, west, sinceMs)} ms`);
+  // The cases of failures/staged/ have a service without a standby, so a failed cluster is always critical there.
+  test("is reset after a power loss and reaches the standby, while status is never critical", async (t) => {
+    const failOverAndBack = async () => {
+      {
+        const sinceMs = Date.now();
+        await using _off = await unplug(east.facts.nodes);
+        await until("responses of west", () => assert.ok(results.movedAfterMs(CLIENT, west, sinceMs)));
+        t.diagnostic(`back after ${results.movedAfterMs(CLIENT, west, sinceMs)} ms`);
+        await untilPath(west, east, "Unresponsive");
+      }
+      await untilPath(west, east, "Working");
+      await sleep(AFTERMATH_MS);
+    };
+    t.diagnostic(await assertNeverCritical(west, failOverAndBack));
     const log = await agentLog();
     t.diagnostic(log);
     assert.match(log, /connections reset/);

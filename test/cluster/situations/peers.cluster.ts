@@ -1,10 +1,11 @@
 /** Outages of other clusters, as the person on call sees them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { assertNoneLost, Clients } from "../failures/clients.ts";
 import { HELLO, headlessService, helloService } from "../support/hello.ts";
 import { losePackets } from "../support/packets.ts";
 import { Scene } from "../support/scene.ts";
-import { openClusters } from "../support/test-cluster.ts";
+import { openClusters, type TestCluster } from "../support/test-cluster.ts";
 import { ExportedService, ensureNamespace } from "./exported-service.ts";
 import { OnCall } from "./on-call.ts";
 import { reconfigure } from "./reconfigure.ts";
@@ -14,7 +15,17 @@ const [east, west, north] = [clusters[0]!, clusters[1]!, clusters[2]!];
 await ensureNamespace(clusters, "shop");
 const onCall = await OnCall.open(clusters);
 
+const UNREACHABLE_WITHIN_MS = 8_000;
 const CONNECTED_WITHIN_MS = 5_000;
+
+/** Exports a service without a policy from these clusters, and waits until north reaches it. @returns the address of the pod in each */
+async function exportFrom(scene: Scene, exporters: readonly TestCluster[], service = helloService()) {
+  const deployed = await Promise.all(exporters.map((cluster) => scene.deploy(cluster, { service })));
+  for (const cluster of exporters) await scene.export(cluster);
+  const addresses = deployed.map(([address]) => address!);
+  await scene.connected(north, `pod ip ${addresses[0]}`, scene.name);
+  return addresses;
+}
 
 /** Exports a service with a running pod from east, and waits until west has imported it. @returns the pod's first address */
 async function exportHello(scene: Scene, service = headlessService()): Promise<string> {
@@ -105,20 +116,47 @@ test("behind a partition, an export is deleted and a daemon starts", async () =>
   await search.isGoneFrom(west);
 });
 
-// As in linkerd/linkerd2#11480.
-test("a peer that only receives does not read, while two others exchange an export", async () => {
+// As in linkerd/linkerd2#11480, and in Submariner Lighthouse's test of an unhealthy cluster. These daemons have no health check.
+test("a paused daemon delays no export between two others, and traffic leaves its cluster without a loss", async () => {
+  await using clients = await Clients.open(clusters);
+  await using only = await Scene.open(clusters);
+  await using shared = await Scene.open(clusters);
+  const [[onlyPod], [eastPod, northPod]] = await Promise.all([
+    exportFrom(only, [east]),
+    exportFrom(shared, [east, north], helloService({ sessionAffinity: "None", sessionAffinityConfig: null })),
+  ]);
+  await clients.prefer(east);
+  await clients.answeredBy(east);
+  const sinceMs = Date.now();
   {
-    using _paused = north.daemon.paused();
-    await using mail = await ExportedService.create(east, "mail");
-    await mail.isIn(west);
-    await onCall.runs(east, ["trace", "shop/mail"], /acknowledge west +\d/);
-    await onCall.sees(east, {
-      status: /unreachable since.*Cannot reach peer "north.us".*accepts connections/,
-      alert: "CausewayPeerSilent north.us",
-      log: /peer state changed peer=north.us .*to=unreachable/,
+    using _paused = east.daemon.paused();
+    const exportMail = async () => {
+      await using mail = await ExportedService.create(north, "mail");
+      await mail.isIn(west);
+      await onCall.runs(north, ["trace", "shop/mail"], /acknowledge west +\d/);
+    };
+    await Promise.all([exportMail(), north.waitForPeerState(east, "unreachable", UNREACHABLE_WITHIN_MS)]);
+    await clients.answeredBy(north);
+    await shared.within(10_000, "ten answers in a row from the cluster's own pod", async () => {
+      const answers = await shared.answers(north, 10);
+      return answers.length === 10 && answers.every(({ pod }) => pod === northPod);
+    });
+    await only.lookedUp(north, "A", ({ addresses }) => addresses.length === 1);
+    assert.deepEqual(
+      (await only.answers(north, 5)).map(({ pod }) => pod),
+      Array(5).fill(onlyPod),
+    );
+    await onCall.sees(north, {
+      status: /unreachable since.*Cannot reach peer "east".*accepts connections/,
+      alert: "CausewayPeerSilent east",
+      log: /peer state changed peer=east .*to=unreachable/,
     });
   }
-  await onCall.readsLog(north, /daemon did not run for several seconds/);
+  await north.waitForPeerState(east, "connected", CONNECTED_WITHIN_MS);
+  await clients.answeredBy(east);
+  assertNoneLost(clients.statsOf(sinceMs, undefined));
+  await shared.connected(north, `pod ip ${eastPod}`, shared.name);
+  await onCall.readsLog(east, /daemon did not run for several seconds/);
 });
 
 test("a cluster stays dead until its endpoints expire", async () => {

@@ -1,18 +1,16 @@
 /** Compares what Causeway reports with what a client in a pod gets, while one fault after another is applied. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { IMAGE } from "../harness/images.ts";
 import { Shell, startShop } from "../install/user.ts";
 import { seconds } from "../log.ts";
 import { type ClientPod, clustersetName, DROPPED } from "../policies/workloads.ts";
-import { unplug } from "../support/packets.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { Client } from "./client.ts";
 import { dropAllExceptGossip, FAULTS, restartCoreDns, untilPath, untilRolledOut } from "./faults.ts";
 import { ADMITTING, BLOCKING, NAMESPACE, startMasqueradedClient } from "./masquerading.ts";
-import { AFTERMATH_MS, assertNeverCritical, Reports } from "./reports.ts";
+import { Reports } from "./reports.ts";
 
 const { clusters } = openClusters();
 const scene = { server: clusters[0]!, client: clusters[1]! };
@@ -107,25 +105,4 @@ test("behind masquerading, the manual's policy admits a client, and a service th
     /west to east +10\.20\.\S+ \(the client's pod\)/,
     /NetworkPolicies and firewalls in west must admit/,
   );
-});
-
-// In the cases of failures/staged/, one service has no standby, so a failed cluster is always critical there.
-test("status never exits with 2 during the loss of a cluster whose services all have a standby", async (t) => {
-  await untilHealthy();
-  const failOver = async () => {
-    await using undo = new AsyncDisposableStack();
-    const files = "-f deploy/examples/orders.yaml -f deploy/examples/orders-export.yaml";
-    await scene.client.kubectl.ok(`apply ${files}`);
-    undo.defer(async () => {
-      await scene.client.kubectl.ok(`delete ${files}`);
-    });
-    await untilRolledOut(scene.client, "shop", "orders");
-    {
-      await using _cut = await unplug(scene.server.facts.nodes);
-      await untilPath(scene.client, scene.server, "Unresponsive");
-    }
-    await client.untilWorking();
-    await sleep(AFTERMATH_MS);
-  };
-  t.diagnostic(await assertNeverCritical(scene.client, failOver));
 });
