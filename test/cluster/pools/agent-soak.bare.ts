@@ -13,6 +13,7 @@ import { outageRules } from "../support/packets.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
 import { addRule, rollOut } from "../truth/faults.ts";
 import { countResets, readAgentLogs } from "./agent-log.ts";
+import { useIptablesInWest } from "./proxy-mode.ts";
 import type { Result, Results } from "./results.ts";
 import {
   BUSY_CLIENT,
@@ -68,19 +69,6 @@ async function connectNewClients(undo: AsyncDisposableStack): Promise<void> {
 async function rollOutServers(cluster: TestCluster): Promise<void> {
   await rollOut(cluster, SHOP, CART);
   await untilSettled(cluster);
-}
-
-/**
- * In mode nftables, the hourly full synchronization of kube-proxy can empty its map of ClusterIPs on these nodes, also without Causeway.
- * A restart in that mode has the same effect.
- */
-async function useIptablesInWest(): Promise<void> {
-  await shell.run(
-    `kubectl -n kube-system get configmap kube-proxy -o yaml | sed 's/mode: nftables/mode: iptables/' | kubectl replace -f -
-    kubectl -n kube-system rollout restart daemonset/kube-proxy
-    kubectl -n kube-system rollout status daemonset/kube-proxy`,
-    west,
-  );
 }
 
 async function drain({ name }: NodeFacts): Promise<void> {

@@ -17,6 +17,7 @@ import { BUSY_MS, reportBusyClient } from "./busy-client.ts";
 import { type Client, ClientPod, clientsOf } from "./client-pod.ts";
 import { prepareHostPods, SHARED } from "./host-pods.ts";
 import { Measurement } from "./measurement.ts";
+import { useIptablesInWest } from "./proxy-mode.ts";
 import { isStream, type Result, STEADY_MS } from "./results.ts";
 import {
   breakServers,
@@ -113,6 +114,7 @@ async function observeQuietStreams(): Promise<void> {
 
 describe("clients that keep their connections", ON_REAL_NODES, () => {
   before(async () => {
+    await useIptablesInWest();
     await prepareHostPods();
     await allowSysctls();
     await setCordon(west, west.facts.nodes.slice(1), true); // Only one scene uses its second node.
