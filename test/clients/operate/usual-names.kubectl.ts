@@ -23,6 +23,10 @@ async function readPage<Part>(path: string): Promise<Part> {
   return (await (await fetch(`http://127.0.0.1:${east.ports.http}/page/${path}`)).json()) as Part;
 }
 
+function inNorth(command: string): Promise<string> {
+  return kubectl.ok(`--context north -n shop ${command}`);
+}
+
 async function scaleCart(context: string, replicas: number): Promise<void> {
   await kubectl.ok(`--context ${context} -n shop scale deployment cart --replicas=${replicas}`);
 }
@@ -98,7 +102,6 @@ test("whatif says so if only the clusterset name would move", async () => {
 });
 
 test("a cluster with only clients reports no move, and a drain counts the move of its clients", async () => {
-  const inNorth = (command: string) => kubectl.ok(`--context north -n shop ${command}`);
   await inNorth("scale deployment cart --replicas=0");
   await inNorth("annotate service cart causeway.dev/attach=cart");
   await awaitCommand("status --context north -n shop", 0, /cart +cart +traffic goes to east 50 %, west 50 %/);
@@ -115,7 +118,6 @@ test("a cluster with only clients reports no move, and a drain counts the move o
 });
 
 test("an attached Service that is not exported has moved once its pods are deleted", async () => {
-  const inNorth = (command: string) => kubectl.ok(`--context north -n shop ${command}`);
   await inNorth("rollout status deployment cart");
   await inNorth("annotate service cart causeway.dev/attach=cart");
   await awaitCommand("status --context north -n shop", 0, /cart +cart +traffic goes to north/);
@@ -124,6 +126,19 @@ test("an attached Service that is not exported has moved once its pods are delet
   await awaitCommand("status --context north", 0, /New connections to shop\/cart have moved$/m);
   await inNorth("annotate service cart causeway.dev/attach-");
   await inNorth("scale deployment cart --replicas=2");
+});
+
+test("a Service that is attached to another local export has moved once its own pods are deleted", async () => {
+  const inEast = (command: string) => kubectl.ok(`--context east -n shop ${command}`);
+  await inEast("annotate service orders causeway.dev/attach=cart");
+  const before = await awaitCommand("status --context east -n shop", 0, /orders +cart +traffic goes to east/);
+  assert.doesNotMatch(before, /moved/);
+  await inEast("scale deployment orders --replicas=0");
+  await eventually(async () => !(await inEast("get pods -o name")).includes("orders"));
+  await awaitCommand("status --context east", 0, /New connections to shop\/orders have moved$/m);
+  await inEast("annotate service orders causeway.dev/attach-");
+  await inEast("scale deployment orders --replicas=2");
+  await awaitCommand(`status ${BOTH}`, 0, /all healthy$/m);
 });
 
 test("game-day does not run a drain that would move no attached Service", async () => {
@@ -191,6 +206,16 @@ test("without a policy, each report shows the failover of an attached Service on
   await awaitCommand(`status ${BOTH}`, 0, /all healthy$/m);
 });
 
+test("after that failback, a cluster with only clients does not hold up reconnect", async () => {
+  await scaleCart("north", 0);
+  await eventually(async () => (await inNorth("get pods -l app=cart -o name")) === "");
+  await inNorth("annotate service cart causeway.dev/attach=cart");
+  await awaitCommand("status --context north -n shop", 0, /cart +cart +traffic goes to east 50 %, west 50 %/);
+  await awaitCommand(`reconnect west --dry-run ${CONTEXTS}`, 1, /To restart in west:\n.*\n +shop\/cart /);
+  await inNorth("annotate service cart causeway.dev/attach-");
+  await scaleCart("north", 2);
+});
+
 test("a Service that follows a copy of itself has moved only after a drain of that copy", async () => {
   const page = readFileSync(`${PROJECT}deploy/manual/reference/attached-services.md`, "utf8");
   const recipe = partOf(page, "## Drain the usual name");
@@ -203,7 +228,9 @@ test("a Service that follows a copy of itself has moved only after a drain of th
     /all healthy$/m,
     /cart +east +cart-pods +traffic goes to east/,
   );
-  assert.doesNotMatch(await expectCommand("history --context east", 0), /ongoing/);
+  // The history records the end of a problem at its next poll.
+  const withdrawal = /shop\/cart: (No longer imported|.* to nothing)/;
+  await awaitCommand("history --context east", 0, withdrawal, /^(?!.*ongoing)/s);
   await expectCommand(
     "export --all -n shop --context east --dry-run",
     0,
