@@ -71,9 +71,8 @@ test("join, status and verify name swapped translations, and join confirms the r
     await expectOutput(
       STATUS,
       1,
-      /Requests from east to west may fail/,
-      /50 % of/,
-      /drain west --local/,
+      /New connections to shop\/cart have moved/,
+      /west is only a last resort/,
       mapping,
     ),
   );
