@@ -76,7 +76,8 @@ test("join, status and verify name swapped translations, and join confirms the r
       mapping,
     ),
   );
-  t.diagnostic(await expectOutput(VERIFY_SHOP, 2, /1 of 1 addresses in west failed: 10\.201\./));
+  t.diagnostic(await expectOutput(VERIFY_SHOP, 0, /receive no traffic: the addresses in west/));
+  t.diagnostic(await expectOutput(VERIFY_PAIR, 2, /✗ east to west .*10\.201\./));
   t.diagnostic(await expectOutput(join, 0, /^✓ pods of east reach/m, /^✓ pods of west reach/m));
   t.diagnostic(await expectOutput(VERIFY_SHOP, 0, /1 of 1 addresses in west/));
   // The results from before a change prove nothing.
