@@ -1,13 +1,15 @@
 /** The two clusters of a test file in this folder, the variants of their network, and Causeway's reports. */
+
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expectCommand } from "../../cli/common/expect-command.ts";
+import { run } from "../commands.ts";
 import type { NodeFacts } from "../harness/facts.ts";
 import { IMAGE } from "../harness/images.ts";
 import { MASQUERADE_CHAIN, POD_BRIDGE } from "../harness/overlay.ts";
 import { Shell } from "../install/user.ts";
 import { openClusters, resourcePath, type TestCluster } from "../support/test-cluster.ts";
-import { addRule, onNodes } from "../truth/faults.ts";
+import { addRule } from "../truth/faults.ts";
 import { untilPasses } from "../with/pages.ts";
 
 /** The health check and the node check conclude within this time. */
@@ -44,6 +46,9 @@ export const UNMASQUERADED: Variant = {
 /** Two variants that differ in both respects. */
 export const OPPOSITES: readonly Variant[] = [DROPPING, UNMASQUERADED];
 
+/** Longest time that kube-router needs to rewrite the rules of a node. */
+const FIREWALL_SYNC_MS = 2_000;
+
 /** Changes the network of both clusters until disposal. Without a change, it is {@link REJECTING}. */
 export async function useNetwork({ masquerades, drops }: Variant): Promise<AsyncDisposable> {
   await using undo = new AsyncDisposableStack();
@@ -65,9 +70,28 @@ async function dropInsteadOfRejecting(
   // A rejection is a drop and an ICMP error from the node.
   await addRule(nodes, "OUTPUT -t mangle -p icmp --icmp-type port-unreachable -j DROP", undo);
   // kube-router has accepted all permitted packets before these rules. So they block the new pods that it has not seen yet.
-  for (const chain of ["INPUT", "FORWARD"]) {
-    const rule = `${chain} -i ${POD_BRIDGE} -m conntrack --ctstate NEW -j DROP`;
-    await onNodes(nodes, `iptables -w -A ${rule}`, `iptables -w -D ${rule}`, undo);
+  const rules = ["INPUT", "FORWARD"].map(
+    (chain) => `${chain} -i ${POD_BRIDGE} -m conntrack --ctstate NEW -j DROP`,
+  );
+  const setAll = async (isWanted: boolean): Promise<void> => {
+    await Promise.all(nodes.flatMap((node) => rules.map((rule) => setFilterRule(node, rule, isWanted))));
+  };
+  undo.defer(() => setAll(false));
+  await setAll(true);
+}
+
+/** kube-router saves the filter table and restores it, which undoes any change in between. So the change is repeated until it lasts. */
+async function setFilterRule({ namespace }: NodeFacts, rule: string, isWanted: boolean): Promise<void> {
+  const iptables = (action: string) =>
+    run("ip", ["netns", "exec", namespace, "iptables", "-w", action, ...rule.split(" ")]);
+  const isPresent = () =>
+    iptables("-C").then(
+      () => true,
+      () => false,
+    );
+  while ((await isPresent()) !== isWanted) {
+    await iptables(isWanted ? "-A" : "-D");
+    await sleep(FIREWALL_SYNC_MS);
   }
 }
 
