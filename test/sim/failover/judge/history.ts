@@ -150,8 +150,15 @@ function findOmissions(
   const isLearned = (at: number): boolean => {
     const [before, reach] = [reaches[at - 1]!, reaches[at]!];
     const isFirstExport = unimportedMs.values().some((atMs) => isNear(atMs, reach, SLACK_MS));
+    // A new daemon counts that time from its first result, which can come some seconds after its start.
+    const firstResultMs = (startMs: number): number =>
+      reaches.find(
+        (each, index) => reaches[index - 1]?.clusters.length === 0 && isNear(startMs, each, SLACK_MS),
+      )?.atMs ?? startMs;
     const isNewDaemon = actions.some(
-      ({ kind, atMs }) => kind === "restart" && isNear(atMs, reach, OMITTED_MS),
+      ({ kind, atMs }) =>
+        kind === "restart" &&
+        [atMs, firstResultMs(atMs)].some((sinceMs) => isNear(sinceMs, reach, OMITTED_MS)),
     );
     return hasGrown(before, reach) && (isFirstExport || isNewDaemon);
   };
