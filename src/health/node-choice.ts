@@ -1,4 +1,4 @@
-/** Chooses the nodes and pods that the checks of this cluster's nodes try. */
+/** Chooses the targets of the checks that find dead nodes in this cluster: reference nodes, and pods on a silent node. */
 import type { CheckedNode, PodOnNode } from "../model/node.ts";
 import { hashText } from "../resolve/selection/hash.ts";
 
@@ -13,7 +13,7 @@ export const MAX_REFERENCES = 15;
  */
 const PODS_PER_ROUND = 3;
 
-/** Picks ready nodes from all zones in turn, whether they have exported endpoints or not. */
+/** Returns up to {@link MAX_REFERENCES} ready nodes, spread evenly over the zones. They need not have exported endpoints. */
 export function pickReferences(nodes: Iterable<CheckedNode>): readonly CheckedNode[] {
   const zones = Map.groupBy(byHash([...nodes].filter(({ isReady }) => isReady)), ({ zone }) => zone);
   const ranked = [...zones.values()].flatMap((zone) => zone.map((node, rank) => ({ node, rank })));

@@ -46,7 +46,7 @@ export const UNMASQUERADED: Variant = {
 /** Two variants that differ in both respects. */
 export const OPPOSITES: readonly Variant[] = [DROPPING, UNMASQUERADED];
 
-/** Longest time that kube-router needs to rewrite the rules of a node. */
+/** Time to wait before a changed rule is checked again, so that kube-router can finish a rewrite that it has begun. */
 const FIREWALL_SYNC_MS = 2_000;
 
 /** Changes the network of both clusters until disposal. Without a change, it is {@link REJECTING}. */
