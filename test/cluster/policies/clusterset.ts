@@ -10,6 +10,7 @@ import { MASQUERADE_CHAIN, POD_BRIDGE } from "../harness/overlay.ts";
 import { Shell } from "../install/user.ts";
 import { openClusters, resourcePath, type TestCluster } from "../support/test-cluster.ts";
 import { addRule } from "../truth/faults.ts";
+import { waitFor } from "../wait.ts";
 import { untilPasses } from "../with/pages.ts";
 
 /** The health check and the node check conclude within this time. */
@@ -73,26 +74,36 @@ async function dropInsteadOfRejecting(
   const rules = ["INPUT", "FORWARD"].map(
     (chain) => `${chain} -i ${POD_BRIDGE} -m conntrack --ctstate NEW -j DROP`,
   );
-  const setAll = async (isWanted: boolean): Promise<void> => {
-    await Promise.all(nodes.flatMap((node) => rules.map((rule) => setFilterRule(node, rule, isWanted))));
-  };
-  undo.defer(() => setAll(false));
-  await setAll(true);
+  const forAll = <T>(step: (node: NodeFacts, rule: string) => Promise<T>): Promise<T[]> =>
+    Promise.all(nodes.flatMap((node) => rules.map((rule) => step(node, rule))));
+  undo.defer(async () => {
+    const present = await forAll(hasFilterRule);
+    await forAll((node, rule) => setFilterRule(node, rule, false));
+    assert.ok(present.every(Boolean), "a rule that drops new connections was lost during the scene");
+  });
+  await forAll((node, rule) => setFilterRule(node, rule, true));
+}
+
+function iptables({ namespace }: NodeFacts, action: string, rule: string): Promise<string> {
+  return run("ip", ["netns", "exec", namespace, "iptables", "-w", action, ...rule.split(" ")]);
+}
+
+async function hasFilterRule(node: NodeFacts, rule: string): Promise<boolean> {
+  const [chain] = rule.split(" ");
+  return (await iptables(node, "-S", chain!)).split("\n").includes(`-A ${rule}`);
 }
 
 /** kube-router saves the filter table and restores it, which undoes any change in between. So the change is repeated until it lasts. */
-async function setFilterRule({ namespace }: NodeFacts, rule: string, isWanted: boolean): Promise<void> {
-  const iptables = (action: string) =>
-    run("ip", ["netns", "exec", namespace, "iptables", "-w", action, ...rule.split(" ")]);
-  const isPresent = () =>
-    iptables("-C").then(
-      () => true,
-      () => false,
-    );
-  while ((await isPresent()) !== isWanted) {
-    await iptables(isWanted ? "-A" : "-D");
-    await sleep(FIREWALL_SYNC_MS);
-  }
+async function setFilterRule(node: NodeFacts, rule: string, isWanted: boolean): Promise<void> {
+  const hasLasted = async (): Promise<boolean> => {
+    if ((await hasFilterRule(node, rule)) === isWanted) return true;
+    await iptables(node, isWanted ? "-A" : "-D", rule);
+    return false;
+  };
+  await waitFor(`the change of the rule ${rule}`, hasLasted, {
+    timeoutMs: 60_000,
+    everyMs: FIREWALL_SYNC_MS,
+  });
 }
 
 export async function installAndJoin(): Promise<void> {
