@@ -90,11 +90,15 @@ export function untilSettled(cluster: TestCluster): Promise<void> {
   return until(`the servers of ${cluster.id}`, check, WAIT.timeoutMs);
 }
 
-/** Waits until the EndpointSlices of a cluster send new connections to all servers of the other one. */
+/** Waits until new connections from the clients' node reach the other cluster. kube-proxy can be seconds behind the EndpointSlices. */
 export function untilUsingOtherCluster(cluster: TestCluster): Promise<void> {
+  const other = otherThan(cluster).id;
   const check = async (): Promise<void> => {
-    const endpoints = endpointsOf(await cluster.importedSlices(SHOP, CART, otherThan(cluster).id));
+    const endpoints = endpointsOf(await cluster.importedSlices(SHOP, CART, other));
     assert.equal(endpoints.filter(({ conditions }) => conditions?.ready).length, REPLICAS);
+    const [address] = (await cluster.serviceImport(SHOP, CART))!.spec.ips!;
+    const curl = ["curl", "-fsS", "--noproxy", "*", "--max-time", "2", `http://${address}:${PORTS[0]}`];
+    for (let count = 0; count < 10; count += 1) assert.equal(await cluster.inside(curl), other);
   };
   return until(`new connections to leave ${cluster.id}`, check, WAIT.timeoutMs);
 }
