@@ -1,4 +1,4 @@
-/** Chooses the targets of the checks that find dead nodes in this cluster: reference nodes, and pods on a silent node. */
+/** Chooses what the search for dead local nodes connects to: other nodes for comparison, and pods on a node that does not respond. */
 import type { CheckedNode, PodOnNode } from "../model/node.ts";
 import { hashText } from "../resolve/selection/hash.ts";
 
