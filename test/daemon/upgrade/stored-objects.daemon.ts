@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import { type AddressInfo, createServer, isIPv4 } from "node:net";
+import { isIPv4 } from "node:net";
 import { after, before, describe, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../../src/demo/ports.ts";
 import { DEPLOYMENTS } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
 import type { KubeObject } from "../../../src/embedded-kubernetes/api/objects.ts";
+import { CLOSED_PORT } from "../../../src/health/scopes.ts";
 import { defined, fields, items } from "../../../src/text/json.ts";
 import {
   DOCUMENT_PATHS,
@@ -58,13 +58,8 @@ function exportersInUse({ api }: RunningCluster, name: string): readonly string[
   return [...new Set(sources)].sort();
 }
 
-/** Settings with which the path check finds the daemons of all peers closed. */
-async function checksOfClosedPort(): Promise<object> {
-  await using server = createServer().listen(0, DEMO_HOST);
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  return { listen: `${DEMO_HOST}:0`, advertise: [`${DEMO_HOST}:${port}`] };
-}
+/** With these settings, the path check finds the daemons of all peers closed. No server gets this port by chance. */
+const CHECKS_OF_CLOSED_PORT = { listen: `${DEMO_HOST}:0`, advertise: [`${DEMO_HOST}:${CLOSED_PORT}`] };
 
 /** Restarts a daemon without the stored results of its path to a peer. */
 async function forgetPath(cluster: RunningCluster, peer: string): Promise<void> {
@@ -82,7 +77,7 @@ for (const release of RELEASES)
 
     before(async () => {
       const settings = {
-        ...(!isEarly && { checks: await checksOfClosedPort() }),
+        ...(!isEarly && { checks: CHECKS_OF_CLOSED_PORT }),
         ...(RELEASES_WITH_ZONES.includes(release) && { outside: RECORDED_OUTSIDE }),
       };
       clusters = await openDemoClusters([], settings, {
@@ -275,7 +270,11 @@ for (const release of RELEASES)
       await eventually(async () => {
         const { peers } = await status(clusters.of("east"));
         const states = Object.fromEntries(peers.map(({ cluster, path }) => [cluster, path?.state]));
-        assert.deepEqual(states, { north: "broken", west });
+        assert.deepEqual(
+          states,
+          { north: "broken", west },
+          peers.map(({ path }) => path?.message).join("\n"),
+        );
       });
     });
 
