@@ -12,6 +12,14 @@ const SHARED = [
   ["kubernetes", "embedded-kubernetes"],
   ["demo", "dns", "gossip", "grpc"],
 ];
+/** In the heavy suite, the files that match the same one of these share a process. Each other file has its own. */
+const SHARED_HEAVY = [
+  /^test\/sim\/failover\/(?!failover\.test)/,
+  /^test\/sim\/(?!failover\/)/,
+  /^test\/cli\//,
+  /^test\/daemon\//,
+  /^test\/(health|kubernetes|released)\//,
+];
 const IMPORTS = `import { after, suite } from "node:test";
 import { assertRealTime } from "../../test/support/real-time.ts";
 import { failIfStillRunning } from "../../test/support/still-running.ts";
@@ -19,10 +27,12 @@ import { failIfStillRunning } from "../../test/support/still-running.ts";
 /** This limit only ends a test that hangs. */
 const TIMEOUT_MS = 600_000;
 
-function groupByProcess(files: readonly string[]): readonly (readonly string[])[] {
-  const processOf = (file: string): number =>
-    SHARED.findIndex((folders) => folders.includes(file.split("/")[1]!));
-  return [...Map.groupBy(files, processOf).values()];
+function groupByProcess(suite: string | undefined): readonly (readonly string[])[] {
+  const groups =
+    suite === "heavy"
+      ? Map.groupBy(heavyFiles(), (file) => SHARED_HEAVY.find((pattern) => pattern.test(file)) ?? file)
+      : Map.groupBy(quickFiles(), (file) => SHARED.find((folders) => folders.includes(file.split("/")[1]!)));
+  return [...groups.values()];
 }
 
 /** Writes a program for each process, which runs its files as suites. The runner starts them in the order of their names. */
@@ -40,7 +50,7 @@ function writePrograms(folder: string, groups: readonly (readonly string[])[]): 
 
 const [suite, ...flags] = process.argv.slice(2);
 const folder = `.causeway/${suite}-tests`;
-const groups = suite === "heavy" ? heavyFiles().map((file) => [file]) : groupByProcess(quickFiles());
+const groups = groupByProcess(suite);
 writePrograms(folder, groups);
 process.execve!(
   process.execPath,
