@@ -5,11 +5,13 @@ import { playFailover, playWithTroubles, WORLDS, type WorldName } from "./play.t
 
 /** One seed for each value of `dataPlane`. Odd seeds interrupt long work: see play.ts. The weekly job plays 2,000 others. */
 const SEEDS = [1, 2, 4, 7];
+/** The other worlds ignore the data plane, so they play only one odd and one even seed. */
+const WORLDS_WITH_DATA_PLANE: readonly WorldName[] = ["writes", "clients", "names"];
 /** For the worlds in which one seed covers little: in `paths` and `probes`, it has only two outages. */
 const MORE_SEEDS = [0, 3, 5, 6, 8, 9, 10, 11, 12, 13, 14, 15];
 
-for (const seed of SEEDS)
-  for (const world of Object.keys(WORLDS) as WorldName[])
+for (const world of Object.keys(WORLDS) as WorldName[])
+  for (const seed of WORLDS_WITH_DATA_PLANE.includes(world) ? SEEDS : SEEDS.slice(0, 2))
     test(`failover keeps its rules under random changes (world ${world}, seed ${seed})`, () =>
       playFailover(seed, world));
 
