@@ -75,7 +75,7 @@ async function openSomewhere(
     replicas: 2,
     replicated,
     keepState: stateOf !== undefined,
-    programOf: (cluster) => programOf?.(cluster) ?? process.env.TEST_DAEMON,
+    ...(programOf && { programOf }),
     settings: {
       gossip: { unknownSeconds: 5 },
       replica: { leaseMs: 3_000, renewMs: 2_000, retryMs: 500 },

@@ -24,7 +24,6 @@ const demo = parts.use(
   await startDemoOnFreePorts(FIRST_PORT_BASE, {
     folder: `${folder}/demo`,
     isSeparate: true,
-    programOf: () => process.env.TEST_DAEMON,
     settings: {
       gossip: { hubs: ["east"] },
       trust: [{ caFile, clusters: ["north"] }],

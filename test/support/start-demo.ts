@@ -16,10 +16,11 @@ export async function startDemoOnFreePorts(
   firstPortBase: number,
   options: Omit<DemoOptions, "portBase" | "onDaemonExit">,
 ): Promise<Demo> {
+  const programOf = (cluster: string) => options.programOf?.(cluster) ?? process.env.TEST_DAEMON;
   for (let attempt = 0; ; attempt += 1) {
     const portBase = firstPortBase + ((process.pid + attempt) % PORT_BASES) * PORTS_EACH;
     try {
-      return await startDemo({ ...options, portBase, onDaemonExit: () => {} });
+      return await startDemo({ ...options, portBase, programOf, onDaemonExit: () => {} });
     } catch (error) {
       if (!(error instanceof DaemonError && error.code === "PORT_TAKEN") || attempt === PORT_BASES)
         throw error;
