@@ -12,7 +12,10 @@ const SHARED = [
   ["kubernetes", "embedded-kubernetes"],
   ["demo", "dns", "gossip", "grpc"],
 ];
-/** In the heavy suite, the files that match the same one of these share a process. Each other file has its own. */
+/**
+ * In the heavy suite, files that match the same pattern share a process. Each other file has its own, including `failover.test.ts`,
+ * which takes minutes by itself.
+ */
 const SHARED_HEAVY = [
   /^test\/sim\/failover\/(?!failover\.test)/,
   /^test\/sim\/(?!failover\/)/,

@@ -8,7 +8,7 @@ const PORT_BASES = 90;
 const PORTS_EACH = 30;
 
 /**
- * Starts a demo on free ports.
+ * Starts a demo on free ports. Unless `programOf` names one, its daemons run the file in the variable `TEST_DAEMON`, if that is set.
  * @param firstPortBase must differ between test files, and be below 29,000, because outgoing connections use the ports from
  *   32,768 upwards
  */

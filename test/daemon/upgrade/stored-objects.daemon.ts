@@ -58,7 +58,7 @@ function exportersInUse({ api }: RunningCluster, name: string): readonly string[
   return [...new Set(sources)].sort();
 }
 
-/** With these settings, the path check finds the daemons of all peers closed. No server gets this port by chance. */
+/** With these settings, the path check finds the daemons of all peers closed. The kernel never assigns such a low port to a server. */
 const CHECKS_OF_CLOSED_PORT = { listen: `${DEMO_HOST}:0`, advertise: [`${DEMO_HOST}:${CLOSED_PORT}`] };
 
 /** Restarts a daemon without the stored results of its path to a peer. */

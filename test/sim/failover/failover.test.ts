@@ -5,7 +5,7 @@ import { playFailover, playWithTroubles, WORLDS, type WorldName } from "./play.t
 
 /** One seed for each value of `dataPlane`. Odd seeds interrupt long work: see play.ts. The weekly job plays 2,000 others. */
 const SEEDS = [1, 2, 4, 7];
-/** The other worlds ignore the data plane, so they play only one odd and one even seed. */
+/** These play all of {@link SEEDS}. The others play the first two. */
 const WORLDS_WITH_DATA_PLANE: readonly WorldName[] = ["writes", "clients", "names"];
 /** For the worlds in which one seed covers little: in `paths` and `probes`, it has only two outages. */
 const MORE_SEEDS = [0, 3, 5, 6, 8, 9, 10, 11, 12, 13, 14, 15];
@@ -27,6 +27,10 @@ test("failover keeps its rules for the clients of Linkerd", async () => {
 
 test("clients reach another primary only after a promotion", async () => {
   for (const seed of MORE_SEEDS.slice(0, 6)) await playFailover(seed, "terms");
+});
+
+test("clients in two networks reach their services while the traffic policies change", async () => {
+  for (const seed of MORE_SEEDS.slice(0, 6)) await playFailover(seed, "networks");
 });
 
 test("the path check moves traffic in time, and only with evidence", async () => {
