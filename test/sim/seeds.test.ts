@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { play, scenarioOf } from "./scenario.ts";
 
-/** The weekly job plays 2,000 others. */
+/** `.ci/run` continues with the next seeds. */
 const LAST_SEED = 50;
 
 for (let seed = 1; seed <= LAST_SEED; seed += 1) {

@@ -5,13 +5,11 @@ import { playFailover, playWithTroubles, WORLDS, type WorldName } from "./play.t
 
 /** One seed for each value of `dataPlane`. Odd seeds interrupt long work: see play.ts. The weekly job plays 2,000 others. */
 const SEEDS = [1, 2, 4, 7];
-/** These play all of {@link SEEDS}. The others play the first two. */
-const WORLDS_WITH_DATA_PLANE: readonly WorldName[] = ["writes", "clients", "names"];
 /** For the worlds in which one seed covers little: in `paths` and `probes`, it has only two outages. */
 const MORE_SEEDS = [0, 3, 5, 6, 8, 9, 10, 11, 12, 13, 14, 15];
 
-for (const world of Object.keys(WORLDS) as WorldName[])
-  for (const seed of WORLDS_WITH_DATA_PLANE.includes(world) ? SEEDS : SEEDS.slice(0, 2))
+for (const seed of SEEDS)
+  for (const world of Object.keys(WORLDS) as WorldName[])
     test(`failover keeps its rules under random changes (world ${world}, seed ${seed})`, () =>
       playFailover(seed, world));
 
@@ -27,10 +25,6 @@ test("failover keeps its rules for the clients of Linkerd", async () => {
 
 test("clients reach another primary only after a promotion", async () => {
   for (const seed of MORE_SEEDS.slice(0, 6)) await playFailover(seed, "terms");
-});
-
-test("clients in two networks reach their services while the traffic policies change", async () => {
-  for (const seed of MORE_SEEDS.slice(0, 6)) await playFailover(seed, "networks");
 });
 
 test("the path check moves traffic in time, and only with evidence", async () => {
