@@ -1,4 +1,7 @@
-/** Chooses what the search for dead local nodes connects to: other nodes for comparison, and pods on a node that does not respond. */
+/**
+ * The daemon finds dead nodes of its cluster by connecting to them. This file chooses the further targets of that check: other nodes
+ * for comparison, and pods on a node that does not respond.
+ */
 import type { CheckedNode, PodOnNode } from "../model/node.ts";
 import { hashText } from "../resolve/selection/hash.ts";
 
