@@ -25,6 +25,11 @@ export const BLOCKS: readonly Block[] = [
 export const ZONES: readonly string[] = ["clusterset.local", "mesh.example"];
 /** Settings of the daemon. The default of `dns.negativeTtlSeconds` is 0, too. */
 export const DAEMON = { zones: ZONES, negativeTtlSeconds: 0 };
+/**
+ * The address of a daemon that a test stops and starts again. CoreDNS redials a closed port so often that it would take the
+ * daemon's port on 127.0.0.1 as its source port.
+ */
+export const DAEMON_ADDRESS: HostPort = { host: "127.0.0.2", port: 0 };
 
 /** Starts CoreDNS with the block. Fills in zones and addresses, as an administrator and NodeLocal DNSCache do. */
 export async function startBlock(block: Block, daemon: HostPort): Promise<ReferenceServer> {

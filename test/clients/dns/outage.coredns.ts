@@ -15,6 +15,7 @@ import {
   BLOCKS,
   type Block,
   DAEMON,
+  DAEMON_ADDRESS,
   NOERROR,
   NXDOMAIN,
   resolve,
@@ -24,9 +25,6 @@ import { buildCoreDnsVersion } from "./coredns-versions.ts";
 
 /** Longer than any TTL of the daemon. After this time, CoreDNS queries the daemon again or serves a stale answer. */
 const EXPIRED_MS = 6_500;
-
-/** CoreDNS redials a closed port so often that it would take the daemon's port on 127.0.0.1 as its source port. */
-const DAEMON_ADDRESS: HostPort = { host: "127.0.0.2", port: 0 };
 
 before(async () => {
   for (const { version } of BLOCKS) await buildCoreDnsVersion(version);

@@ -10,6 +10,7 @@ import {
   type Answer,
   BLOCKS,
   DAEMON,
+  DAEMON_ADDRESS,
   NOERROR,
   NXDOMAIN,
   resolve,
@@ -81,7 +82,7 @@ for (const block of BLOCKS) {
     });
 
     test("resolves a service as soon as the daemon is ready", async () => {
-      const before = await serveServices([], DAEMON);
+      const before = await serveServices([], { ...DAEMON, listen: [DAEMON_ADDRESS] });
       await using coredns = await startBlock(block, before.addresses[0]!);
       await before.close();
       await using daemon = await DnsServer.start({ listen: before.addresses, ...DAEMON, log: silentLog });
@@ -109,7 +110,7 @@ for (const block of BLOCKS) {
     test("serves the last known answer while the daemon is stopped or not ready, then the current one", async () => {
       const name = "cart.shop.svc.clusterset.local";
       const known = { rcode: NOERROR, addresses: ["10.1.2.3"] };
-      const daemon = await serveServices([cart("10.1.2.3")], DAEMON);
+      const daemon = await serveServices([cart("10.1.2.3")], { ...DAEMON, listen: [DAEMON_ADDRESS] });
       await using coredns = await startBlock(block, daemon.addresses[0]!);
       assert.deepEqual(await resolve(coredns, name), known);
       await daemon.close();
